@@ -30,14 +30,22 @@ execFileSync(
 );
 
 // Process-wide roots would let two copies of the package, or two versions, overwrite each other's types.
-const js = readFileSync(`${out}/raftwork.js`, "utf8");
-const own = js.replace(/^(?:export )?const \$root = .*$/m, "const $root = {};");
-if (own === js && !js.includes("const $root = {};")) {
-  throw new Error(
-    "gen: the line that makes $root was not found; protobufjs-cli has changed its output",
-  );
+let js = readFileSync(`${out}/raftwork.js`, "utf8");
+replace(/^(?:export )?const \$root = .*$/m, "const $root = {};");
+// Unknown fields are discarded, so no process needs to parse the code that would keep them.
+replace(/^ +if \(message\.\$unknowns != null .*\n.*\n.*\n/gm, "");
+replace(/^ +if \(!reader\.discardUnknown\) \{\n.*\n.*\n +\}\n/gm, "");
+replace(/^ +let start = reader\.pos;\n/gm, "");
+// Absent 64-bit fields are the number 0, as their types say.
+replace(/\$util\.Long \? \$util\.Long\.fromBits\(0,0,\w+\) : 0/g, "0");
+writeFileSync(`${out}/raftwork.js`, js);
+
+function replace(pattern, text) {
+  if (js.search(pattern) === -1) {
+    throw new Error(`gen: ${pattern} was not found; protobufjs-cli has changed its output`);
+  }
+  js = js.replace(pattern, () => text);
 }
-writeFileSync(`${out}/raftwork.js`, own);
 
 // With --force-number no declaration uses Long, and the import would require users to install its types.
 const types = readFileSync(`${out}/raftwork.d.ts`, "utf8").replace(

@@ -78,7 +78,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.KnownNode
          * @instance
          */
-        KnownNode.prototype.saidAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        KnownNode.prototype.saidAt = 0;
 
         /**
          * Encodes the specified KnownNode message. Does not implicitly {@link raftwork.KnownNode.verify|verify} messages.
@@ -102,9 +102,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.address);
             if (message.saidAt != null && $Object.hasOwnProperty.call(message, "saidAt") && (typeof message.saidAt === "object" ? message.saidAt.low || message.saidAt.high : message.saidAt !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.saidAt);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -138,7 +135,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.KnownNode();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -175,10 +171,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -284,9 +276,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.running != null && message.running.length)
                 for (let i = 0; i < message.running.length; ++i)
                     writer.uint32(/* id 3, wireType 2 =*/26).string(message.running[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -320,7 +309,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.LinkReport();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -354,10 +342,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -426,7 +410,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HelloRequest
          * @instance
          */
-        HelloRequest.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HelloRequest.prototype.incarnation = 0;
 
         /**
          * HelloRequest founding.
@@ -468,9 +452,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.founding);
             if (message.links != null && $Object.hasOwnProperty.call(message, "links"))
                 $root.raftwork.LinkReport.encode(message.links, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -504,7 +485,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.HelloRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -544,10 +524,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -620,7 +596,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HelloAnswer
          * @instance
          */
-        HelloAnswer.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HelloAnswer.prototype.incarnation = 0;
 
         /**
          * HelloAnswer self.
@@ -693,9 +669,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 0 =*/48).uint32(message.word);
             if (message.links != null && $Object.hasOwnProperty.call(message, "links"))
                 $root.raftwork.LinkReport.encode(message.links, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -729,7 +702,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.HelloAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -795,10 +767,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -869,7 +837,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JoinRequest
          * @instance
          */
-        JoinRequest.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JoinRequest.prototype.incarnation = 0;
 
         /**
          * JoinRequest address.
@@ -922,9 +890,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 5, wireType 2 =*/42).string(message.labels[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -958,7 +923,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JoinRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1012,10 +976,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1096,7 +1056,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JoinAnswer
          * @instance
          */
-        JoinAnswer.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JoinAnswer.prototype.replicaId = 0;
 
         /**
          * JoinAnswer known.
@@ -1128,7 +1088,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JoinAnswer
          * @instance
          */
-        JoinAnswer.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JoinAnswer.prototype.incarnation = 0;
 
         /**
          * Encodes the specified JoinAnswer message. Does not implicitly {@link raftwork.JoinAnswer.verify|verify} messages.
@@ -1161,9 +1121,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.reason);
             if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && (typeof message.incarnation === "object" ? message.incarnation.low || message.incarnation.high : message.incarnation !== 0))
                 writer.uint32(/* id 7, wireType 0 =*/56).uint64(message.incarnation);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -1197,7 +1154,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JoinAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1269,10 +1225,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1350,9 +1302,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.nodeId != null && $Object.hasOwnProperty.call(message, "nodeId") && message.nodeId !== "")
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.nodeId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -1386,7 +1335,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.LeaveRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1405,10 +1353,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1486,9 +1430,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.outcome != null && $Object.hasOwnProperty.call(message, "outcome") && message.outcome !== 0)
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.outcome);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -1522,7 +1463,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.LeaveAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1541,10 +1481,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1611,7 +1547,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.TransferRequest
          * @instance
          */
-        TransferRequest.prototype.drainMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TransferRequest.prototype.drainMs = 0;
 
         /**
          * Encodes the specified TransferRequest message. Does not implicitly {@link raftwork.TransferRequest.verify|verify} messages.
@@ -1633,9 +1569,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.nodeId);
             if (message.drainMs != null && $Object.hasOwnProperty.call(message, "drainMs") && (typeof message.drainMs === "object" ? message.drainMs.low || message.drainMs.high : message.drainMs !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.drainMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -1669,7 +1602,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TransferRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1697,10 +1629,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1789,9 +1717,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.outcome);
             if (message.text != null && $Object.hasOwnProperty.call(message, "text") && message.text !== "")
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.text);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -1825,7 +1750,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TransferAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -1853,10 +1777,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -1928,7 +1848,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PublishRequest
          * @instance
          */
-        PublishRequest.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PublishRequest.prototype.incarnation = 0;
 
         /**
          * PublishRequest commandLevel.
@@ -1982,9 +1902,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 5, wireType 2 =*/42).string(message.labels[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2018,7 +1935,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PublishRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -2071,10 +1987,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -2152,9 +2064,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.outcome != null && $Object.hasOwnProperty.call(message, "outcome") && message.outcome !== 0)
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.outcome);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2188,7 +2097,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PublishAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -2207,10 +2115,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -2299,9 +2203,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.group);
             if (message.command != null && $Object.hasOwnProperty.call(message, "command") && message.command.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.command);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2335,7 +2236,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.GroupCall();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -2363,10 +2263,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -2437,7 +2333,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupCallAnswer
          * @instance
          */
-        GroupCallAnswer.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupCallAnswer.prototype.index = 0;
 
         /**
          * GroupCallAnswer limitBytes.
@@ -2445,7 +2341,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupCallAnswer
          * @instance
          */
-        GroupCallAnswer.prototype.limitBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupCallAnswer.prototype.limitBytes = 0;
 
         /**
          * GroupCallAnswer inFlightBytes.
@@ -2453,7 +2349,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupCallAnswer
          * @instance
          */
-        GroupCallAnswer.prototype.inFlightBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupCallAnswer.prototype.inFlightBytes = 0;
 
         /**
          * GroupCallAnswer knownLevel.
@@ -2499,9 +2395,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.knownLevel);
             if (message.failure != null && $Object.hasOwnProperty.call(message, "failure"))
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2535,7 +2428,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.GroupCallAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -2596,10 +2488,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -2699,9 +2587,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.version);
             if (message.input != null && $Object.hasOwnProperty.call(message, "input") && message.input.length)
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.input);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2735,7 +2620,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PrepareRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -2772,10 +2656,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -2856,7 +2736,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PrepareAnswer
          * @instance
          */
-        PrepareAnswer.prototype.runTimeoutMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PrepareAnswer.prototype.runTimeoutMs = 0;
 
         /**
          * PrepareAnswer retentionMs.
@@ -2864,7 +2744,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PrepareAnswer
          * @instance
          */
-        PrepareAnswer.prototype.retentionMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PrepareAnswer.prototype.retentionMs = 0;
 
         /**
          * PrepareAnswer issues.
@@ -2921,9 +2801,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
             if (message.queue != null && $Object.hasOwnProperty.call(message, "queue") && message.queue !== "")
                 writer.uint32(/* id 7, wireType 2 =*/58).string(message.queue);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -2957,7 +2834,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PrepareAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -3026,10 +2902,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -3118,9 +2990,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.message);
             if (message.path != null && $Object.hasOwnProperty.call(message, "path") && message.path !== "")
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.path);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -3154,7 +3023,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.InputIssue();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -3182,10 +3050,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -3259,7 +3123,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignments
          * @instance
          */
-        StepAssignments.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignments.prototype.term = 0;
 
         /**
          * StepAssignments leaderId.
@@ -3267,7 +3131,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignments
          * @instance
          */
-        StepAssignments.prototype.leaderId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignments.prototype.leaderId = 0;
 
         /**
          * StepAssignments appliedIndex.
@@ -3275,7 +3139,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignments
          * @instance
          */
-        StepAssignments.prototype.appliedIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignments.prototype.appliedIndex = 0;
 
         /**
          * StepAssignments quote.
@@ -3307,7 +3171,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignments
          * @instance
          */
-        StepAssignments.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignments.prototype.replicaId = 0;
 
         /**
          * Encodes the specified StepAssignments message. Does not implicitly {@link raftwork.StepAssignments.verify|verify} messages.
@@ -3342,9 +3206,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.StepAssignment.encode(message.steps[i], writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
             if (message.replicaId != null && $Object.hasOwnProperty.call(message, "replicaId") && (typeof message.replicaId === "object" ? message.replicaId.low || message.replicaId.high : message.replicaId !== 0))
                 writer.uint32(/* id 8, wireType 0 =*/64).uint64(message.replicaId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -3378,7 +3239,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepAssignments();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -3459,10 +3319,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -3559,7 +3415,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignment
          * @instance
          */
-        StepAssignment.prototype.offer = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignment.prototype.offer = 0;
 
         /**
          * StepAssignment elapsedMs.
@@ -3567,7 +3423,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAssignment
          * @instance
          */
-        StepAssignment.prototype.elapsedMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAssignment.prototype.elapsedMs = 0;
 
         /**
          * StepAssignment lastHeartbeat.
@@ -3617,9 +3473,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.lastHeartbeat);
             if (message.isPlaced != null && $Object.hasOwnProperty.call(message, "isPlaced") && message.isPlaced !== false)
                 writer.uint32(/* id 8, wireType 0 =*/64).bool(message.isPlaced);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -3653,7 +3506,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepAssignment();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -3735,10 +3587,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -3871,9 +3719,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.concurrency);
             if (message.isDraining != null && $Object.hasOwnProperty.call(message, "isDraining") && message.isDraining !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.isDraining);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -3907,7 +3752,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepAssignmentsAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -3959,10 +3803,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -4036,7 +3876,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepReports
          * @instance
          */
-        StepReports.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepReports.prototype.replicaId = 0;
 
         /**
          * StepReports reports.
@@ -4069,9 +3909,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.reports != null && message.reports.length)
                 for (let i = 0; i < message.reports.length; ++i)
                     $root.raftwork.StepReport.encode(message.reports[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -4105,7 +3942,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepReports();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -4141,10 +3977,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -4322,7 +4154,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepReport
          * @instance
          */
-        StepReport.prototype.tookMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepReport.prototype.tookMs = 0;
 
         /**
          * StepReport term.
@@ -4330,7 +4162,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepReport
          * @instance
          */
-        StepReport.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepReport.prototype.term = 0;
 
         /**
          * StepReport offer.
@@ -4338,7 +4170,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepReport
          * @instance
          */
-        StepReport.prototype.offer = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepReport.prototype.offer = 0;
 
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
@@ -4398,9 +4230,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 13, wireType 0 =*/104).uint64(message.offer);
             if (message.lasts != null && $Object.hasOwnProperty.call(message, "lasts"))
                 writer.uint32(/* id 14, wireType 0 =*/112).bool(message.lasts);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -4434,7 +4263,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepReport();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -4556,10 +4384,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -4628,7 +4452,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepRetry
          * @instance
          */
-        StepRetry.prototype.delayMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepRetry.prototype.delayMs = 0;
 
         /**
          * StepRetry lastHeartbeat.
@@ -4670,9 +4494,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.lastHeartbeat);
             if (message.exhausted != null && $Object.hasOwnProperty.call(message, "exhausted") && message.exhausted !== false)
                 writer.uint32(/* id 4, wireType 0 =*/32).bool(message.exhausted);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -4706,7 +4527,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepRetry();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -4749,10 +4569,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -4833,7 +4649,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.AskRequest
          * @instance
          */
-        AskRequest.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        AskRequest.prototype.runNumber = 0;
 
         /**
          * AskRequest name.
@@ -4907,9 +4723,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.follow);
             if (message.stats != null && $Object.hasOwnProperty.call(message, "stats") && message.stats !== false)
                 writer.uint32(/* id 8, wireType 0 =*/64).bool(message.stats);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -4943,7 +4756,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.AskRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -5025,10 +4837,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -5128,9 +4936,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.answer);
             if (message.failure != null && $Object.hasOwnProperty.call(message, "failure"))
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -5164,7 +4969,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.AskAnswer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -5198,10 +5002,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -5261,7 +5061,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Batch
          * @instance
          */
-        Batch.prototype.machineTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Batch.prototype.machineTime = 0;
 
         /**
          * Batch commands.
@@ -5292,9 +5092,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.commands != null && message.commands.length)
                 for (let i = 0; i < message.commands.length; ++i)
                     writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.commands[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -5328,7 +5125,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Batch();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -5355,10 +5151,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -5888,9 +5680,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ChildAdopt.encode(message.childAdopt, writer.uint32(/* id 37, wireType 2 =*/298).fork(), _depth + 1).ldelim();
             if (message.clusterRelease != null && $Object.hasOwnProperty.call(message, "clusterRelease"))
                 $root.raftwork.ClusterRelease.encode(message.clusterRelease, writer.uint32(/* id 38, wireType 2 =*/306).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -5924,7 +5713,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Command();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -6193,10 +5981,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -6342,9 +6126,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.errors != null && message.errors.length)
                 for (let i = 0; i < message.errors.length; ++i)
                     $root.raftwork.Failure.encode(message.errors[i], writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -6378,7 +6159,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Failure();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -6447,10 +6227,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -6599,7 +6375,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.runTimeoutMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.runTimeoutMs = 0;
 
         /**
          * RunStart startDelayMs.
@@ -6607,7 +6383,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.startDelayMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.startDelayMs = 0;
 
         /**
          * RunStart attributes.
@@ -6631,7 +6407,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.retentionMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.retentionMs = 0;
 
         /**
          * RunStart historyEventsMax.
@@ -6639,7 +6415,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.historyEventsMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.historyEventsMax = 0;
 
         /**
          * RunStart historyBytesMax.
@@ -6647,7 +6423,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.historyBytesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.historyBytesMax = 0;
 
         /**
          * RunStart rules.
@@ -6687,7 +6463,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.debounceMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.debounceMs = 0;
 
         /**
          * RunStart debounceMaxMs.
@@ -6695,7 +6471,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunStart
          * @instance
          */
-        RunStart.prototype.debounceMaxMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunStart.prototype.debounceMaxMs = 0;
 
         /**
          * RunStart scheduledTime.
@@ -6825,9 +6601,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.Place.encode(message.formerPlace, writer.uint32(/* id 26, wireType 2 =*/210).fork(), _depth + 1).ldelim();
             if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && message.trace !== "")
                 writer.uint32(/* id 27, wireType 2 =*/218).string(message.trace);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -6861,7 +6634,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunStart();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -7096,10 +6868,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -7199,9 +6967,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.key);
             if (message.priority != null && $Object.hasOwnProperty.call(message, "priority") && !$Object.is(message.priority, 0))
                 writer.uint32(/* id 3, wireType 1 =*/25).double(message.priority);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -7235,7 +7000,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Place();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -7272,10 +7036,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -7435,9 +7195,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 1 =*/41).double(message.time);
             if (message.list != null && $Object.hasOwnProperty.call(message, "list"))
                 $root.raftwork.TextList.encode(message.list, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -7471,7 +7228,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Attribute();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -7524,10 +7280,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -7607,9 +7359,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.texts != null && message.texts.length)
                 for (let i = 0; i < message.texts.length; ++i)
                     writer.uint32(/* id 1, wireType 2 =*/10).string(message.texts[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -7643,7 +7392,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TextList();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -7661,10 +7409,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -7790,9 +7534,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.removed != null && message.removed.length)
                 for (let i = 0; i < message.removed.length; ++i)
                     writer.uint32(/* id 5, wireType 2 =*/42).string(message.removed[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -7826,7 +7567,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.AttributesSet();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -7879,10 +7619,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -7954,7 +7690,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ForkOrigin
          * @instance
          */
-        ForkOrigin.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ForkOrigin.prototype.runNumber = 0;
 
         /**
          * ForkOrigin runId.
@@ -7970,7 +7706,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ForkOrigin
          * @instance
          */
-        ForkOrigin.prototype.copiedThrough = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ForkOrigin.prototype.copiedThrough = 0;
 
         /**
          * ForkOrigin dice.
@@ -8017,9 +7753,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.EarlierDice.encode(message.dice[i], writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
             if (message.keepsIds != null && $Object.hasOwnProperty.call(message, "keepsIds") && message.keepsIds !== false)
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.keepsIds);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -8053,7 +7786,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ForkOrigin();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -8116,10 +7848,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -8178,7 +7906,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.EarlierDice
          * @instance
          */
-        EarlierDice.prototype.before = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        EarlierDice.prototype.before = 0;
 
         /**
          * EarlierDice runId.
@@ -8208,9 +7936,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.before);
             if (message.runId != null && $Object.hasOwnProperty.call(message, "runId") && message.runId.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -8244,7 +7969,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.EarlierDice();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -8272,10 +7996,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -8344,7 +8064,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ParentRef
          * @instance
          */
-        ParentRef.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ParentRef.prototype.runNumber = 0;
 
         /**
          * ParentRef runId.
@@ -8386,9 +8106,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.runId);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
                 writer.uint32(/* id 4, wireType 2 =*/34).string(message.key);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -8422,7 +8139,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ParentRef();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -8468,10 +8184,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -8571,9 +8283,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.name);
             if (message.payload != null && $Object.hasOwnProperty.call(message, "payload") && message.payload.length)
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.payload);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -8607,7 +8316,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.FirstSignal();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -8644,10 +8352,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -8750,7 +8454,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Checkpoint
          * @instance
          */
-        Checkpoint.prototype.tookMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Checkpoint.prototype.tookMs = 0;
 
         /**
          * Encodes the specified Checkpoint message. Does not implicitly {@link raftwork.Checkpoint.verify|verify} messages.
@@ -8780,9 +8484,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
             if (message.tookMs != null && $Object.hasOwnProperty.call(message, "tookMs") && (typeof message.tookMs === "object" ? message.tookMs.low || message.tookMs.high : message.tookMs !== 0))
                 writer.uint32(/* id 6, wireType 0 =*/48).uint64(message.tookMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -8816,7 +8517,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Checkpoint();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -8877,10 +8577,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -9002,9 +8698,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.attempt);
             if (message.interrupted != null && $Object.hasOwnProperty.call(message, "interrupted") && message.interrupted !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.interrupted);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -9038,7 +8731,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepAttemptStarted();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -9093,10 +8785,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -9190,7 +8878,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepPlaced
          * @instance
          */
-        StepPlaced.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepPlaced.prototype.replicaId = 0;
 
         /**
          * Encodes the specified StepPlaced message. Does not implicitly {@link raftwork.StepPlaced.verify|verify} messages.
@@ -9218,9 +8906,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.attempt);
             if (message.replicaId != null && $Object.hasOwnProperty.call(message, "replicaId") && (typeof message.replicaId === "object" ? message.replicaId.low || message.replicaId.high : message.replicaId !== 0))
                 writer.uint32(/* id 5, wireType 0 =*/40).uint64(message.replicaId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -9254,7 +8939,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepPlaced();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -9309,10 +8993,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -9417,7 +9097,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAttemptFailed
          * @instance
          */
-        StepAttemptFailed.prototype.retryDelayMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAttemptFailed.prototype.retryDelayMs = 0;
 
         /**
          * StepAttemptFailed lastHeartbeat.
@@ -9433,7 +9113,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StepAttemptFailed
          * @instance
          */
-        StepAttemptFailed.prototype.tookMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StepAttemptFailed.prototype.tookMs = 0;
 
         /**
          * Encodes the specified StepAttemptFailed message. Does not implicitly {@link raftwork.StepAttemptFailed.verify|verify} messages.
@@ -9467,9 +9147,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.lastHeartbeat);
             if (message.tookMs != null && $Object.hasOwnProperty.call(message, "tookMs") && (typeof message.tookMs === "object" ? message.tookMs.low || message.tookMs.high : message.tookMs !== 0))
                 writer.uint32(/* id 8, wireType 0 =*/64).uint64(message.tookMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -9503,7 +9180,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepAttemptFailed();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -9582,10 +9258,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -9707,9 +9379,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.attempt);
             if (message.details != null && $Object.hasOwnProperty.call(message, "details") && message.details.length)
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.details);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -9743,7 +9412,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StepHeartbeat();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -9798,10 +9466,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -9887,7 +9551,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.TimerSet
          * @instance
          */
-        TimerSet.prototype.durationMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TimerSet.prototype.durationMs = 0;
 
         /**
          * TimerSet deadlineMs.
@@ -9932,9 +9596,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint64(message.durationMs);
             if (message.deadlineMs != null && $Object.hasOwnProperty.call(message, "deadlineMs"))
                 writer.uint32(/* id 5, wireType 0 =*/40).uint64(message.deadlineMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -9968,7 +9629,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TimerSet();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -10021,10 +9681,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -10135,9 +9791,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.key);
             if (message.settles != null && $Object.hasOwnProperty.call(message, "settles") && message.settles !== false)
                 writer.uint32(/* id 4, wireType 0 =*/32).bool(message.settles);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -10171,7 +9824,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TimerFired();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -10217,10 +9869,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -10320,9 +9968,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.key);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -10356,7 +10001,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.TimerCancelled();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -10393,10 +10037,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -10471,7 +10111,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Signal
          * @instance
          */
-        Signal.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Signal.prototype.runNumber = 0;
 
         /**
          * Signal requestId.
@@ -10503,7 +10143,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Signal
          * @instance
          */
-        Signal.prototype.historyEventsMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Signal.prototype.historyEventsMax = 0;
 
         /**
          * Signal historyBytesMax.
@@ -10511,7 +10151,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Signal
          * @instance
          */
-        Signal.prototype.historyBytesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Signal.prototype.historyBytesMax = 0;
 
         /**
          * Signal follow.
@@ -10573,9 +10213,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 9, wireType 2 =*/74).string(message.workflowName);
             if (message.keepId != null && $Object.hasOwnProperty.call(message, "keepId") && message.keepId !== false)
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.keepId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -10609,7 +10246,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Signal();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -10709,10 +10345,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -10783,7 +10415,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PromiseSettled
          * @instance
          */
-        PromiseSettled.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PromiseSettled.prototype.runNumber = 0;
 
         /**
          * PromiseSettled requestId.
@@ -10845,9 +10477,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.value);
             if (message.failure != null && $Object.hasOwnProperty.call(message, "failure"))
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -10881,7 +10510,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PromiseSettled();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -10942,10 +10570,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -11020,7 +10644,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Update
          * @instance
          */
-        Update.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Update.prototype.runNumber = 0;
 
         /**
          * Update requestId.
@@ -11052,7 +10676,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Update
          * @instance
          */
-        Update.prototype.historyEventsMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Update.prototype.historyEventsMax = 0;
 
         /**
          * Update historyBytesMax.
@@ -11060,7 +10684,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Update
          * @instance
          */
-        Update.prototype.historyBytesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Update.prototype.historyBytesMax = 0;
 
         /**
          * Update follow.
@@ -11122,9 +10746,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 9, wireType 2 =*/74).string(message.workflowName);
             if (message.keepId != null && $Object.hasOwnProperty.call(message, "keepId") && message.keepId !== false)
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.keepId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -11158,7 +10779,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Update();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -11258,10 +10878,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -11394,9 +11010,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.Failure.encode(message.failure, writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
             if (message.requestId != null && $Object.hasOwnProperty.call(message, "requestId") && message.requestId.length)
                 writer.uint32(/* id 6, wireType 2 =*/50).bytes(message.requestId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -11430,7 +11043,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.UpdateCompleted();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -11491,10 +11103,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -11565,7 +11173,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Cancel
          * @instance
          */
-        Cancel.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Cancel.prototype.runNumber = 0;
 
         /**
          * Cancel requestId.
@@ -11627,9 +11235,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.follow);
             if (message.workflowName != null && $Object.hasOwnProperty.call(message, "workflowName") && message.workflowName !== "")
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.workflowName);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -11663,7 +11268,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Cancel();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -11727,10 +11331,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -11802,7 +11402,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Pause
          * @instance
          */
-        Pause.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Pause.prototype.runNumber = 0;
 
         /**
          * Pause requestId.
@@ -11874,9 +11474,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.workflowName);
             if (message.stepKey != null && $Object.hasOwnProperty.call(message, "stepKey") && message.stepKey !== "")
                 writer.uint32(/* id 7, wireType 2 =*/58).string(message.stepKey);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -11910,7 +11507,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Pause();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -11983,10 +11579,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -12058,7 +11650,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Resume
          * @instance
          */
-        Resume.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Resume.prototype.runNumber = 0;
 
         /**
          * Resume requestId.
@@ -12130,9 +11722,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.workflowName);
             if (message.onlySteps != null && $Object.hasOwnProperty.call(message, "onlySteps") && message.onlySteps !== false)
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.onlySteps);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -12166,7 +11755,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Resume();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -12239,10 +11827,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -12375,9 +11959,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ChildPolicy.encode(message.child, writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
             if (message.keepsChild != null && $Object.hasOwnProperty.call(message, "keepsChild") && message.keepsChild !== false)
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.keepsChild);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -12411,7 +11992,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Send();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -12472,10 +12052,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -12575,9 +12151,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.onCancel);
             if (message.keepOnContinueAsNew != null && $Object.hasOwnProperty.call(message, "keepOnContinueAsNew") && message.keepOnContinueAsNew !== false)
                 writer.uint32(/* id 3, wireType 0 =*/24).bool(message.keepOnContinueAsNew);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -12611,7 +12184,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ChildPolicy();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -12648,10 +12220,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -12747,7 +12315,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ChildAdopt
          * @instance
          */
-        ChildAdopt.prototype.childRunNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ChildAdopt.prototype.childRunNumber = 0;
 
         /**
          * ChildAdopt policy.
@@ -12795,9 +12363,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ChildPolicy.encode(message.policy, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
             if (message.restart != null && $Object.hasOwnProperty.call(message, "restart"))
                 $root.raftwork.RunStart.encode(message.restart, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -12831,7 +12396,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ChildAdopt();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -12898,10 +12462,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -13000,7 +12560,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Sent
          * @instance
          */
-        Sent.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Sent.prototype.runNumber = 0;
 
         /**
          * Sent status.
@@ -13032,7 +12592,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Sent
          * @instance
          */
-        Sent.prototype.historyLength = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Sent.prototype.historyLength = 0;
 
         /**
          * Sent historyBytes.
@@ -13040,7 +12600,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Sent
          * @instance
          */
-        Sent.prototype.historyBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Sent.prototype.historyBytes = 0;
 
         /**
          * Encodes the specified Sent message. Does not implicitly {@link raftwork.Sent.verify|verify} messages.
@@ -13078,9 +12638,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 9, wireType 0 =*/72).uint64(message.historyLength);
             if (message.historyBytes != null && $Object.hasOwnProperty.call(message, "historyBytes") && (typeof message.historyBytes === "object" ? message.historyBytes.low || message.historyBytes.high : message.historyBytes !== 0))
                 writer.uint32(/* id 10, wireType 0 =*/80).uint64(message.historyBytes);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -13114,7 +12671,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Sent();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -13214,10 +12770,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -13339,9 +12891,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.status);
             if (message.end != null && $Object.hasOwnProperty.call(message, "end") && message.end.length)
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.end);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -13375,7 +12924,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ChildEnded();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -13430,10 +12978,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -13513,9 +13057,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.rows != null && message.rows.length)
                 for (let i = 0; i < message.rows.length; ++i)
                     $root.raftwork.OutboxRow.encode(message.rows[i], writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -13549,7 +13090,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Deliver();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -13567,10 +13107,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -13638,7 +13174,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.OutboxRow
          * @instance
          */
-        OutboxRow.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        OutboxRow.prototype.runNumber = 0;
 
         /**
          * OutboxRow key.
@@ -13670,9 +13206,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.runNumber);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.key);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -13706,7 +13239,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.OutboxRow();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -13743,10 +13275,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -13822,7 +13350,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunParked
          * @instance
          */
-        RunParked.prototype.seq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunParked.prototype.seq = 0;
 
         /**
          * Encodes the specified RunParked message. Does not implicitly {@link raftwork.RunParked.verify|verify} messages.
@@ -13846,9 +13374,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
             if (message.seq != null && $Object.hasOwnProperty.call(message, "seq") && (typeof message.seq === "object" ? message.seq.low || message.seq.high : message.seq !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.seq);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -13882,7 +13407,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunParked();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -13919,10 +13443,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14008,7 +13528,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunComplete
          * @instance
          */
-        RunComplete.prototype.consumedThrough = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunComplete.prototype.consumedThrough = 0;
 
         /**
          * RunComplete allSeen.
@@ -14044,9 +13564,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint64(message.consumedThrough);
             if (message.allSeen != null && $Object.hasOwnProperty.call(message, "allSeen") && message.allSeen !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.allSeen);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -14080,7 +13597,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunComplete();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -14135,10 +13651,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14225,7 +13737,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunFail
          * @instance
          */
-        RunFail.prototype.consumedThrough = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunFail.prototype.consumedThrough = 0;
 
         /**
          * RunFail kind.
@@ -14271,9 +13783,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.kind);
             if (message.allSeen != null && $Object.hasOwnProperty.call(message, "allSeen") && message.allSeen !== false)
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.allSeen);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -14307,7 +13816,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunFail();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -14368,10 +13876,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14460,9 +13964,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.workflowId);
             if (message.runId != null && $Object.hasOwnProperty.call(message, "runId") && message.runId.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -14496,7 +13997,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunClosing();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -14524,10 +14024,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14606,7 +14102,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunContinueAsNew
          * @instance
          */
-        RunContinueAsNew.prototype.consumedThrough = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunContinueAsNew.prototype.consumedThrough = 0;
 
         /**
          * RunContinueAsNew kept.
@@ -14651,9 +14147,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.SeqRange.encode(message.kept[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
             if (message.start != null && $Object.hasOwnProperty.call(message, "start"))
                 $root.raftwork.RunStart.encode(message.start, writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -14687,7 +14180,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunContinueAsNew();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -14738,10 +14230,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14856,9 +14344,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.openChildren != null && message.openChildren.length)
                 for (let i = 0; i < message.openChildren.length; ++i)
                     writer.uint32(/* id 4, wireType 2 =*/34).string(message.openChildren[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -14892,7 +14377,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunFork();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -14930,10 +14414,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -14992,7 +14472,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SeqRange
          * @instance
          */
-        SeqRange.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SeqRange.prototype.from = 0;
 
         /**
          * SeqRange through.
@@ -15000,7 +14480,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SeqRange
          * @instance
          */
-        SeqRange.prototype.through = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SeqRange.prototype.through = 0;
 
         /**
          * Encodes the specified SeqRange message. Does not implicitly {@link raftwork.SeqRange.verify|verify} messages.
@@ -15022,9 +14502,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.from);
             if (message.through != null && $Object.hasOwnProperty.call(message, "through") && (typeof message.through === "object" ? message.through.low || message.through.high : message.through !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.through);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -15058,7 +14535,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SeqRange();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -15086,10 +14562,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -15185,7 +14657,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Terminate
          * @instance
          */
-        Terminate.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Terminate.prototype.runNumber = 0;
 
         /**
          * Terminate follow.
@@ -15233,9 +14705,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.follow);
             if (message.workflowName != null && $Object.hasOwnProperty.call(message, "workflowName") && message.workflowName !== "")
                 writer.uint32(/* id 7, wireType 2 =*/58).string(message.workflowName);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -15269,7 +14738,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Terminate();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -15342,10 +14810,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -15425,7 +14889,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Retire
          * @instance
          */
-        Retire.prototype.requestsBefore = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Retire.prototype.requestsBefore = 0;
 
         /**
          * Retire held.
@@ -15462,9 +14926,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.held != null && message.held.length)
                 for (let i = 0; i < message.held.length; ++i)
                     $root.raftwork.HeldRequests.encode(message.held[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -15498,7 +14959,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Retire();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -15541,10 +15001,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -15614,7 +15070,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HeldRequests
          * @instance
          */
-        HeldRequests.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HeldRequests.prototype.runNumber = 0;
 
         /**
          * HeldRequests runId.
@@ -15657,9 +15113,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.requestIds != null && message.requestIds.length)
                 for (let i = 0; i < message.requestIds.length; ++i)
                     writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.requestIds[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -15693,7 +15146,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.HeldRequests();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -15738,10 +15190,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -15811,7 +15259,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RetiredRun
          * @instance
          */
-        RetiredRun.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RetiredRun.prototype.runNumber = 0;
 
         /**
          * RetiredRun runId.
@@ -15827,7 +15275,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RetiredRun
          * @instance
          */
-        RetiredRun.prototype.fromSeq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RetiredRun.prototype.fromSeq = 0;
 
         /**
          * RetiredRun throughSeq.
@@ -15835,7 +15283,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RetiredRun
          * @instance
          */
-        RetiredRun.prototype.throughSeq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RetiredRun.prototype.throughSeq = 0;
 
         /**
          * Encodes the specified RetiredRun message. Does not implicitly {@link raftwork.RetiredRun.verify|verify} messages.
@@ -15863,9 +15311,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint64(message.fromSeq);
             if (message.throughSeq != null && $Object.hasOwnProperty.call(message, "throughSeq") && (typeof message.throughSeq === "object" ? message.throughSeq.low || message.throughSeq.high : message.throughSeq !== 0))
                 writer.uint32(/* id 5, wireType 0 =*/40).uint64(message.throughSeq);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -15899,7 +15344,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RetiredRun();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -15954,10 +15398,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16046,9 +15486,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.workflowId);
             if (message.requestId != null && $Object.hasOwnProperty.call(message, "requestId") && message.requestId.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.requestId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16082,7 +15519,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RetiredRequest();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -16110,10 +15546,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16185,7 +15617,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberJoin
          * @instance
          */
-        MemberJoin.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberJoin.prototype.incarnation = 0;
 
         /**
          * MemberJoin address.
@@ -16201,7 +15633,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberJoin
          * @instance
          */
-        MemberJoin.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberJoin.prototype.replicaId = 0;
 
         /**
          * MemberJoin commandLevel.
@@ -16248,9 +15680,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16284,7 +15713,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MemberJoin();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -16347,10 +15775,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16417,7 +15841,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberLeave
          * @instance
          */
-        MemberLeave.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberLeave.prototype.replicaId = 0;
 
         /**
          * Encodes the specified MemberLeave message. Does not implicitly {@link raftwork.MemberLeave.verify|verify} messages.
@@ -16439,9 +15863,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.nodeId);
             if (message.replicaId != null && $Object.hasOwnProperty.call(message, "replicaId") && (typeof message.replicaId === "object" ? message.replicaId.low || message.replicaId.high : message.replicaId !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.replicaId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16475,7 +15896,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MemberLeave();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -16503,10 +15923,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16583,7 +15999,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.Admit
          * @instance
          */
-        Admit.prototype.windowMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        Admit.prototype.windowMs = 0;
 
         /**
          * Encodes the specified Admit message. Does not implicitly {@link raftwork.Admit.verify|verify} messages.
@@ -16608,9 +16024,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.AdmittedRun.encode(message.runs[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.windowMs != null && $Object.hasOwnProperty.call(message, "windowMs") && (typeof message.windowMs === "object" ? message.windowMs.low || message.windowMs.high : message.windowMs !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.windowMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16644,7 +16057,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Admit();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -16680,10 +16092,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16772,9 +16180,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.workflowId);
             if (message.runId != null && $Object.hasOwnProperty.call(message, "runId") && message.runId.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16808,7 +16213,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.AdmittedRun();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -16836,10 +16240,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -16961,9 +16361,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.QueueLimits.encode(message.limits, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
             if (message.resetsLimits != null && $Object.hasOwnProperty.call(message, "resetsLimits") && message.resetsLimits !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.resetsLimits);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -16997,7 +16394,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.QueueSet();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -17049,10 +16445,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -17113,7 +16505,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.QueueLimits
          * @instance
          */
-        QueueLimits.prototype.concurrency = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        QueueLimits.prototype.concurrency = 0;
 
         /**
          * QueueLimits rate.
@@ -17129,7 +16521,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.QueueLimits
          * @instance
          */
-        QueueLimits.prototype.keyConcurrency = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        QueueLimits.prototype.keyConcurrency = 0;
 
         /**
          * QueueLimits keyRate.
@@ -17163,9 +16555,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.keyConcurrency);
             if (message.keyRate != null && $Object.hasOwnProperty.call(message, "keyRate"))
                 $root.raftwork.QueueRate.encode(message.keyRate, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -17199,7 +16588,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.QueueLimits();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -17239,10 +16627,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -17301,7 +16685,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.QueueRate
          * @instance
          */
-        QueueRate.prototype.limit = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        QueueRate.prototype.limit = 0;
 
         /**
          * QueueRate perMs.
@@ -17309,7 +16693,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.QueueRate
          * @instance
          */
-        QueueRate.prototype.perMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        QueueRate.prototype.perMs = 0;
 
         /**
          * Encodes the specified QueueRate message. Does not implicitly {@link raftwork.QueueRate.verify|verify} messages.
@@ -17331,9 +16715,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.limit);
             if (message.perMs != null && $Object.hasOwnProperty.call(message, "perMs") && (typeof message.perMs === "object" ? message.perMs.low || message.perMs.high : message.perMs !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.perMs);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -17367,7 +16748,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.QueueRate();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -17395,10 +16775,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -17468,7 +16844,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberPublish
          * @instance
          */
-        MemberPublish.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberPublish.prototype.incarnation = 0;
 
         /**
          * MemberPublish workflows.
@@ -17511,9 +16887,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.PublishedWorkflow.encode(message.workflows[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
             if (message.handsOver != null && $Object.hasOwnProperty.call(message, "handsOver") && message.handsOver !== false)
                 writer.uint32(/* id 4, wireType 0 =*/32).bool(message.handsOver);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -17547,7 +16920,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MemberPublish();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -17592,10 +16964,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -17685,9 +17053,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.name);
             if (message.versions != null && message.versions.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).uint32s(message.versions);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -17721,7 +17086,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PublishedWorkflow();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -17754,10 +17118,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -17847,7 +17207,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamWrite
          * @instance
          */
-        StreamWrite.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamWrite.prototype.term = 0;
 
         /**
          * StreamWrite attempt.
@@ -17863,7 +17223,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamWrite
          * @instance
          */
-        StreamWrite.prototype.first = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamWrite.prototype.first = 0;
 
         /**
          * StreamWrite bytesMax.
@@ -17871,7 +17231,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamWrite
          * @instance
          */
-        StreamWrite.prototype.bytesMax = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamWrite.prototype.bytesMax = 0;
 
         /**
          * StreamWrite written.
@@ -17914,9 +17274,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.written != null && message.written.length)
                 for (let i = 0; i < message.written.length; ++i)
                     $root.raftwork.StreamChunks.encode(message.written[i], writer.uint32(/* id 8, wireType 2 =*/66).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -17950,7 +17307,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamWrite();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18031,10 +17387,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18125,9 +17477,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.chunks != null && message.chunks.length)
                 for (let i = 0; i < message.chunks.length; ++i)
                     writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.chunks[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18161,7 +17510,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamChunks();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18188,10 +17536,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18269,9 +17613,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.requestId != null && $Object.hasOwnProperty.call(message, "requestId") && message.requestId.length)
                 writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.requestId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18305,7 +17646,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ClusterRelease();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18324,10 +17664,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18394,7 +17730,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ConfChangeSingle
          * @instance
          */
-        ConfChangeSingle.prototype.peerId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ConfChangeSingle.prototype.peerId = 0;
 
         /**
          * Encodes the specified ConfChangeSingle message. Does not implicitly {@link raftwork.ConfChangeSingle.verify|verify} messages.
@@ -18416,9 +17752,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
             if (message.peerId != null && $Object.hasOwnProperty.call(message, "peerId") && (typeof message.peerId === "object" ? message.peerId.low || message.peerId.high : message.peerId !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.peerId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18452,7 +17785,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ConfChangeSingle();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18480,10 +17812,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18585,9 +17913,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.ConfChangeSingle.encode(message.changes[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.context != null && $Object.hasOwnProperty.call(message, "context") && message.context.length)
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.context);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18621,7 +17946,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ConfChange();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18657,10 +17981,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18720,7 +18040,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HistoryRecord
          * @instance
          */
-        HistoryRecord.prototype.machineTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HistoryRecord.prototype.machineTime = 0;
 
         /**
          * HistoryRecord command.
@@ -18736,7 +18056,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HistoryRecord
          * @instance
          */
-        HistoryRecord.prototype.historyBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HistoryRecord.prototype.historyBytes = 0;
 
         /**
          * Encodes the specified HistoryRecord message. Does not implicitly {@link raftwork.HistoryRecord.verify|verify} messages.
@@ -18760,9 +18080,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.command);
             if (message.historyBytes != null && $Object.hasOwnProperty.call(message, "historyBytes") && (typeof message.historyBytes === "object" ? message.historyBytes.low || message.historyBytes.high : message.historyBytes !== 0))
                 writer.uint32(/* id 3, wireType 1 =*/25).fixed64(message.historyBytes);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18796,7 +18113,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.HistoryRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18833,10 +18149,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -18916,9 +18228,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.records != null && message.records.length)
                 for (let i = 0; i < message.records.length; ++i)
                     writer.uint32(/* id 15, wireType 2 =*/122).bytes(message.records[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -18952,7 +18261,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PackedHistory();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -18970,10 +18278,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -19033,7 +18337,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.WorkflowHead
          * @instance
          */
-        WorkflowHead.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        WorkflowHead.prototype.runNumber = 0;
 
         /**
          * WorkflowHead runsKept.
@@ -19041,7 +18345,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.WorkflowHead
          * @instance
          */
-        WorkflowHead.prototype.runsKept = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        WorkflowHead.prototype.runsKept = 0;
 
         /**
          * WorkflowHead chainFrom.
@@ -19049,7 +18353,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.WorkflowHead
          * @instance
          */
-        WorkflowHead.prototype.chainFrom = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        WorkflowHead.prototype.chainFrom = 0;
 
         /**
          * Encodes the specified WorkflowHead message. Does not implicitly {@link raftwork.WorkflowHead.verify|verify} messages.
@@ -19073,9 +18377,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.runsKept);
             if (message.chainFrom != null && $Object.hasOwnProperty.call(message, "chainFrom") && (typeof message.chainFrom === "object" ? message.chainFrom.low || message.chainFrom.high : message.chainFrom !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.chainFrom);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -19109,7 +18410,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.WorkflowHead();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -19146,10 +18446,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -19254,7 +18550,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.startedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.startedAt = 0;
 
         /**
          * RunRecord closedAt.
@@ -19262,7 +18558,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.closedAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.closedAt = 0;
 
         /**
          * RunRecord endSeq.
@@ -19270,7 +18566,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.endSeq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.endSeq = 0;
 
         /**
          * RunRecord historyBytes.
@@ -19278,7 +18574,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.historyBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.historyBytes = 0;
 
         /**
          * RunRecord cancelRequested.
@@ -19302,7 +18598,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.retentionMs = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.retentionMs = 0;
 
         /**
          * RunRecord firstSeq.
@@ -19310,7 +18606,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RunRecord
          * @instance
          */
-        RunRecord.prototype.firstSeq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RunRecord.prototype.firstSeq = 0;
 
         /**
          * RunRecord isPacked.
@@ -19407,9 +18703,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 15, wireType 0 =*/120).uint64(message.pauseSeq);
             if (message.forkedTo != null && $Object.hasOwnProperty.call(message, "forkedTo"))
                 $root.raftwork.ForkedRun.encode(message.forkedTo, writer.uint32(/* id 20, wireType 2 =*/162).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -19443,7 +18736,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RunRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -19590,10 +18882,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -19660,7 +18948,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ForkedRun
          * @instance
          */
-        ForkedRun.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ForkedRun.prototype.runNumber = 0;
 
         /**
          * Encodes the specified ForkedRun message. Does not implicitly {@link raftwork.ForkedRun.verify|verify} messages.
@@ -19682,9 +18970,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.workflowId);
             if (message.runNumber != null && $Object.hasOwnProperty.call(message, "runNumber") && (typeof message.runNumber === "object" ? message.runNumber.low || message.runNumber.high : message.runNumber !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.runNumber);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -19718,7 +19003,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ForkedRun();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -19746,10 +19030,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -19865,7 +19145,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.OperationRecord
          * @instance
          */
-        OperationRecord.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        OperationRecord.prototype.replicaId = 0;
 
         /**
          * OperationRecord child.
@@ -19946,9 +19226,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.Place.encode(message.place, writer.uint32(/* id 10, wireType 2 =*/82).fork(), _depth + 1).ldelim();
             if (message.debounceKey != null && $Object.hasOwnProperty.call(message, "debounceKey") && message.debounceKey !== "")
                 writer.uint32(/* id 11, wireType 2 =*/90).string(message.debounceKey);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -19982,7 +19259,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.OperationRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20080,10 +19356,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -20151,7 +19423,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.ChildRecord
          * @instance
          */
-        ChildRecord.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        ChildRecord.prototype.runNumber = 0;
 
         /**
          * ChildRecord policy.
@@ -20183,9 +19455,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.runNumber);
             if (message.policy != null && $Object.hasOwnProperty.call(message, "policy"))
                 $root.raftwork.ChildPolicy.encode(message.policy, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -20219,7 +19488,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ChildRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20253,10 +19521,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -20321,7 +19585,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RequestRecord
          * @instance
          */
-        RequestRecord.prototype.machineTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RequestRecord.prototype.machineTime = 0;
 
         /**
          * RequestRecord outcome.
@@ -20337,7 +19601,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RequestRecord
          * @instance
          */
-        RequestRecord.prototype.runNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RequestRecord.prototype.runNumber = 0;
 
         /**
          * RequestRecord call.
@@ -20361,7 +19625,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RequestRecord
          * @instance
          */
-        RequestRecord.prototype.answerSeq = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RequestRecord.prototype.answerSeq = 0;
 
         /**
          * RequestRecord kept.
@@ -20411,9 +19675,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 7, wireType 0 =*/56).bool(message.kept);
             if (message.workflowId != null && $Object.hasOwnProperty.call(message, "workflowId") && message.workflowId !== "")
                 writer.uint32(/* id 8, wireType 2 =*/66).string(message.workflowId);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -20447,7 +19708,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RequestRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20529,10 +19789,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -20610,9 +19866,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.call != null && $Object.hasOwnProperty.call(message, "call") && message.call.length)
                 writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.call);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -20646,7 +19899,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.OutboxRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20665,10 +19917,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -20748,9 +19996,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.attributes != null && message.attributes.length)
                 for (let i = 0; i < message.attributes.length; ++i)
                     $root.raftwork.Attribute.encode(message.attributes[i], writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -20784,7 +20029,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.AttributesRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20802,10 +20046,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -20894,9 +20134,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).bool(message.isPaused);
             if (message.limits != null && $Object.hasOwnProperty.call(message, "limits"))
                 $root.raftwork.QueueLimits.encode(message.limits, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -20930,7 +20167,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.QueueRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -20955,10 +20191,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21050,9 +20282,6 @@ export const raftwork = $root.raftwork = (() => {
                     writer.uint32(/* id 1, wireType 2 =*/10).string(message.keys[i]);
             if (message.counts != null && message.counts.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).uint64s(message.counts);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21086,7 +20315,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.QueueStartsRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -21118,10 +20346,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21182,7 +20406,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamsRecord
          * @instance
          */
-        StreamsRecord.prototype.bytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamsRecord.prototype.bytes = 0;
 
         /**
          * StreamsRecord lastStream.
@@ -21232,9 +20456,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.lastWriter);
             if (message.isGoing != null && $Object.hasOwnProperty.call(message, "isGoing") && message.isGoing !== false)
                 writer.uint32(/* id 4, wireType 0 =*/32).bool(message.isGoing);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21268,7 +20489,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamsRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -21314,10 +20534,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21377,7 +20593,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamRecord
          * @instance
          */
-        StreamRecord.prototype.length = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamRecord.prototype.length = 0;
 
         /**
          * StreamRecord rows.
@@ -21385,7 +20601,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamRecord
          * @instance
          */
-        StreamRecord.prototype.rows = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamRecord.prototype.rows = 0;
 
         /**
          * StreamRecord previous.
@@ -21417,9 +20633,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.rows);
             if (message.previous != null && $Object.hasOwnProperty.call(message, "previous") && message.previous !== "")
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.previous);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21453,7 +20666,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -21490,10 +20702,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21553,7 +20761,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamRow
          * @instance
          */
-        StreamRow.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamRow.prototype.from = 0;
 
         /**
          * StreamRow parts.
@@ -21584,9 +20792,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.parts != null && message.parts.length)
                 for (let i = 0; i < message.parts.length; ++i)
                     $root.raftwork.StreamParts.encode(message.parts[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21620,7 +20825,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamRow();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -21647,10 +20851,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21752,9 +20952,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.chunks != null && message.chunks.length)
                 for (let i = 0; i < message.chunks.length; ++i)
                     writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.chunks[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21788,7 +20985,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamParts();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -21824,10 +21020,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -21890,7 +21082,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamWriterRecord
          * @instance
          */
-        StreamWriterRecord.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamWriterRecord.prototype.term = 0;
 
         /**
          * StreamWriterRecord attempt.
@@ -21906,7 +21098,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.StreamWriterRecord
          * @instance
          */
-        StreamWriterRecord.prototype.chunks = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        StreamWriterRecord.prototype.chunks = 0;
 
         /**
          * StreamWriterRecord lastStream.
@@ -21960,9 +21152,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 2 =*/42).string(message.previous);
             if (message.isOver != null && $Object.hasOwnProperty.call(message, "isOver") && message.isOver !== false)
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.isOver);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -21996,7 +21185,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamWriterRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22060,10 +21248,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22141,9 +21325,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.previous != null && $Object.hasOwnProperty.call(message, "previous") && message.previous !== "")
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.previous);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -22177,7 +21358,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.StreamUse();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22196,10 +21376,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22258,7 +21434,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MachineRecord
          * @instance
          */
-        MachineRecord.prototype.machineTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MachineRecord.prototype.machineTime = 0;
 
         /**
          * MachineRecord endedRuns.
@@ -22266,7 +21442,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MachineRecord
          * @instance
          */
-        MachineRecord.prototype.endedRuns = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MachineRecord.prototype.endedRuns = 0;
 
         /**
          * Encodes the specified MachineRecord message. Does not implicitly {@link raftwork.MachineRecord.verify|verify} messages.
@@ -22288,9 +21464,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.machineTime);
             if (message.endedRuns != null && $Object.hasOwnProperty.call(message, "endedRuns") && (typeof message.endedRuns === "object" ? message.endedRuns.low || message.endedRuns.high : message.endedRuns !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.endedRuns);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -22324,7 +21497,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MachineRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22352,10 +21524,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22413,7 +21581,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.HoldRecord
          * @instance
          */
-        HoldRecord.prototype.backupTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        HoldRecord.prototype.backupTime = 0;
 
         /**
          * Encodes the specified HoldRecord message. Does not implicitly {@link raftwork.HoldRecord.verify|verify} messages.
@@ -22433,9 +21601,6 @@ export const raftwork = $root.raftwork = (() => {
                 throw $Error("max depth exceeded");
             if (message.backupTime != null && $Object.hasOwnProperty.call(message, "backupTime") && (typeof message.backupTime === "object" ? message.backupTime.low || message.backupTime.high : message.backupTime !== 0))
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.backupTime);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -22469,7 +21634,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.HoldRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22488,10 +21652,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22561,7 +21721,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MembersRecord
          * @instance
          */
-        MembersRecord.prototype.lastReplicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MembersRecord.prototype.lastReplicaId = 0;
 
         /**
          * MembersRecord removed.
@@ -22595,9 +21755,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.removed != null && message.removed.length)
                 for (let i = 0; i < message.removed.length; ++i)
                     $root.raftwork.MemberRecord.encode(message.removed[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -22631,7 +21788,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MembersRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22666,10 +21822,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22741,7 +21893,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberRecord
          * @instance
          */
-        MemberRecord.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberRecord.prototype.replicaId = 0;
 
         /**
          * MemberRecord incarnation.
@@ -22749,7 +21901,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.MemberRecord
          * @instance
          */
-        MemberRecord.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        MemberRecord.prototype.incarnation = 0;
 
         /**
          * MemberRecord address.
@@ -22804,9 +21956,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -22840,7 +21989,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.MemberRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -22903,10 +22051,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -22967,7 +22111,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PublishedRecord
          * @instance
          */
-        PublishedRecord.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PublishedRecord.prototype.incarnation = 0;
 
         /**
          * PublishedRecord workflows.
@@ -22983,7 +22127,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.PublishedRecord
          * @instance
          */
-        PublishedRecord.prototype.handedOverAt = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        PublishedRecord.prototype.handedOverAt = 0;
 
         /**
          * Encodes the specified PublishedRecord message. Does not implicitly {@link raftwork.PublishedRecord.verify|verify} messages.
@@ -23008,9 +22152,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.PublishedWorkflow.encode(message.workflows[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.handedOverAt != null && $Object.hasOwnProperty.call(message, "handedOverAt") && (typeof message.handedOverAt === "object" ? message.handedOverAt.low || message.handedOverAt.high : message.handedOverAt !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.handedOverAt);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -23044,7 +22185,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.PublishedRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -23080,10 +22220,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -23145,7 +22281,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalRecord
          * @instance
          */
-        JournalRecord.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalRecord.prototype.number = 0;
 
         /**
          * JournalRecord saved.
@@ -23153,7 +22289,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalRecord
          * @instance
          */
-        JournalRecord.prototype.saved = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalRecord.prototype.saved = 0;
 
         /**
          * JournalRecord base.
@@ -23196,9 +22332,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.groups != null && message.groups.length)
                 for (let i = 0; i < message.groups.length; ++i)
                     $root.raftwork.JournalGroupRecord.encode(message.groups[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -23232,7 +22365,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JournalRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -23274,10 +22406,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -23368,9 +22496,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.groups != null && message.groups.length)
                 for (let i = 0; i < message.groups.length; ++i)
                     $root.raftwork.JournalGroupRecord.encode(message.groups[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -23404,7 +22529,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JournalBase();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -23428,10 +22552,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -23499,7 +22619,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.group = 0;
 
         /**
          * JournalGroupRecord term.
@@ -23507,7 +22627,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.term = 0;
 
         /**
          * JournalGroupRecord vote.
@@ -23515,7 +22635,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.vote = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.vote = 0;
 
         /**
          * JournalGroupRecord commit.
@@ -23523,7 +22643,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.commit = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.commit = 0;
 
         /**
          * JournalGroupRecord hasOrigin.
@@ -23539,7 +22659,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.originIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.originIndex = 0;
 
         /**
          * JournalGroupRecord originTerm.
@@ -23547,7 +22667,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.originTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.originTerm = 0;
 
         /**
          * JournalGroupRecord firstIndex.
@@ -23555,7 +22675,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.firstIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.firstIndex = 0;
 
         /**
          * JournalGroupRecord entries.
@@ -23571,7 +22691,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalGroupRecord
          * @instance
          */
-        JournalGroupRecord.prototype.toldIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalGroupRecord.prototype.toldIndex = 0;
 
         /**
          * Encodes the specified JournalGroupRecord message. Does not implicitly {@link raftwork.JournalGroupRecord.verify|verify} messages.
@@ -23610,9 +22730,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.JournalEntryRecord.encode(message.entries[i], writer.uint32(/* id 9, wireType 2 =*/74).fork(), _depth + 1).ldelim();
             if (message.toldIndex != null && $Object.hasOwnProperty.call(message, "toldIndex") && (typeof message.toldIndex === "object" ? message.toldIndex.low || message.toldIndex.high : message.toldIndex !== 0))
                 writer.uint32(/* id 10, wireType 0 =*/80).uint64(message.toldIndex);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -23646,7 +22763,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JournalGroupRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -23745,10 +22861,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -23809,7 +22921,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.JournalEntryRecord
          * @instance
          */
-        JournalEntryRecord.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        JournalEntryRecord.prototype.term = 0;
 
         /**
          * JournalEntryRecord type.
@@ -23859,9 +22971,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.length);
             if (message.checksum != null && $Object.hasOwnProperty.call(message, "checksum") && message.checksum !== 0)
                 writer.uint32(/* id 4, wireType 5 =*/37).fixed32(message.checksum);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -23895,7 +23004,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.JournalEntryRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -23941,10 +23049,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -24070,9 +23174,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 2 =*/34).uint64s(message.learnersNext);
             if (message.autoLeave != null && $Object.hasOwnProperty.call(message, "autoLeave") && message.autoLeave !== false)
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.autoLeave);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -24106,7 +23207,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.ConfStateRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -24181,10 +23281,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -24250,7 +23346,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.group = 0;
 
         /**
          * GroupRecord replicaId.
@@ -24258,7 +23354,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.replicaId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.replicaId = 0;
 
         /**
          * GroupRecord appliedIndex.
@@ -24266,7 +23362,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.appliedIndex = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.appliedIndex = 0;
 
         /**
          * GroupRecord appliedTerm.
@@ -24274,7 +23370,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.appliedTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.appliedTerm = 0;
 
         /**
          * GroupRecord generation.
@@ -24282,7 +23378,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.generation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.generation = 0;
 
         /**
          * GroupRecord confState.
@@ -24298,7 +23394,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.saveNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.saveNumber = 0;
 
         /**
          * GroupRecord flushNumber.
@@ -24306,7 +23402,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupRecord
          * @instance
          */
-        GroupRecord.prototype.flushNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupRecord.prototype.flushNumber = 0;
 
         /**
          * GroupRecord isInstalled.
@@ -24350,9 +23446,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 8, wireType 0 =*/64).uint64(message.flushNumber);
             if (message.isInstalled != null && $Object.hasOwnProperty.call(message, "isInstalled") && message.isInstalled !== false)
                 writer.uint32(/* id 9, wireType 0 =*/72).bool(message.isInstalled);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -24386,7 +23479,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.GroupRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -24474,10 +23566,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -24554,7 +23642,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.IdentityRecord
          * @instance
          */
-        IdentityRecord.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        IdentityRecord.prototype.incarnation = 0;
 
         /**
          * IdentityRecord formatVersion.
@@ -24588,9 +23676,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.incarnation);
             if (message.formatVersion != null && $Object.hasOwnProperty.call(message, "formatVersion") && message.formatVersion !== 0)
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.formatVersion);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -24624,7 +23709,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.IdentityRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -24670,10 +23754,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -24774,9 +23854,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).uint64s(message.groups);
             if (message.encryption != null && $Object.hasOwnProperty.call(message, "encryption"))
                 $root.raftwork.EncryptionRecord.encode(message.encryption, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -24810,7 +23887,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.NodeRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -24846,10 +23922,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -24940,9 +24012,6 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.EncryptionKeyRecord.encode(message.keys[i], writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
             if (message.hasPlaintext != null && $Object.hasOwnProperty.call(message, "hasPlaintext") && message.hasPlaintext !== false)
                 writer.uint32(/* id 2, wireType 0 =*/16).bool(message.hasPlaintext);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -24976,7 +24045,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.EncryptionRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25003,10 +24071,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -25095,9 +24159,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).string(message.name);
             if (message.check != null && $Object.hasOwnProperty.call(message, "check") && message.check.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.check);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -25131,7 +24192,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.EncryptionKeyRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25159,10 +24219,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -25229,7 +24285,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.WitnessRecord
          * @instance
          */
-        WitnessRecord.prototype.flushNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        WitnessRecord.prototype.flushNumber = 0;
 
         /**
          * Encodes the specified WitnessRecord message. Does not implicitly {@link raftwork.WitnessRecord.verify|verify} messages.
@@ -25251,9 +24307,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.IdentityRecord.encode(message.identity, writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
             if (message.flushNumber != null && $Object.hasOwnProperty.call(message, "flushNumber") && (typeof message.flushNumber === "object" ? message.flushNumber.low || message.flushNumber.high : message.flushNumber !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.flushNumber);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -25287,7 +24340,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.WitnessRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25312,10 +24364,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -25374,7 +24422,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotHeader
          * @instance
          */
-        SnapshotHeader.prototype.snapshotId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotHeader.prototype.snapshotId = 0;
 
         /**
          * SnapshotHeader machineTime.
@@ -25382,7 +24430,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotHeader
          * @instance
          */
-        SnapshotHeader.prototype.machineTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotHeader.prototype.machineTime = 0;
 
         /**
          * Encodes the specified SnapshotHeader message. Does not implicitly {@link raftwork.SnapshotHeader.verify|verify} messages.
@@ -25404,9 +24452,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.snapshotId);
             if (message.machineTime != null && $Object.hasOwnProperty.call(message, "machineTime") && (typeof message.machineTime === "object" ? message.machineTime.low || message.machineTime.high : message.machineTime !== 0))
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.machineTime);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -25440,7 +24485,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotHeader();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25468,10 +24512,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -25537,7 +24577,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotChunk
          * @instance
          */
-        SnapshotChunk.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotChunk.prototype.group = 0;
 
         /**
          * SnapshotChunk index.
@@ -25545,7 +24585,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotChunk
          * @instance
          */
-        SnapshotChunk.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotChunk.prototype.index = 0;
 
         /**
          * SnapshotChunk number.
@@ -25553,7 +24593,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotChunk
          * @instance
          */
-        SnapshotChunk.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotChunk.prototype.number = 0;
 
         /**
          * SnapshotChunk keys.
@@ -25585,7 +24625,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotChunk
          * @instance
          */
-        SnapshotChunk.prototype.rowsThrough = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotChunk.prototype.rowsThrough = 0;
 
         /**
          * Encodes the specified SnapshotChunk message. Does not implicitly {@link raftwork.SnapshotChunk.verify|verify} messages.
@@ -25619,9 +24659,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 0 =*/48).bool(message.isLast);
             if (message.rowsThrough != null && $Object.hasOwnProperty.call(message, "rowsThrough") && (typeof message.rowsThrough === "object" ? message.rowsThrough.low || message.rowsThrough.high : message.rowsThrough !== 0))
                 writer.uint32(/* id 7, wireType 0 =*/56).uint64(message.rowsThrough);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -25655,7 +24692,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotChunk();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25726,10 +24762,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -25794,7 +24826,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.group = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.group = 0;
 
         /**
          * GroupSnapshotOffer from.
@@ -25802,7 +24834,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.from = 0;
 
         /**
          * GroupSnapshotOffer to.
@@ -25810,7 +24842,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.to = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.to = 0;
 
         /**
          * GroupSnapshotOffer term.
@@ -25818,7 +24850,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.term = 0;
 
         /**
          * GroupSnapshotOffer index.
@@ -25826,7 +24858,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.index = 0;
 
         /**
          * GroupSnapshotOffer indexTerm.
@@ -25834,7 +24866,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.GroupSnapshotOffer
          * @instance
          */
-        GroupSnapshotOffer.prototype.indexTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        GroupSnapshotOffer.prototype.indexTerm = 0;
 
         /**
          * GroupSnapshotOffer confState.
@@ -25884,9 +24916,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ConfStateRecord.encode(message.confState, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
             if (message.header != null && $Object.hasOwnProperty.call(message, "header") && message.header.length)
                 writer.uint32(/* id 8, wireType 2 =*/66).bytes(message.header);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -25920,7 +24949,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.GroupSnapshotOffer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -25999,10 +25027,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -26078,7 +25102,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.NodeNameRecord
          * @instance
          */
-        NodeNameRecord.prototype.incarnation = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NodeNameRecord.prototype.incarnation = 0;
 
         /**
          * Encodes the specified NodeNameRecord message. Does not implicitly {@link raftwork.NodeNameRecord.verify|verify} messages.
@@ -26102,9 +25126,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 2 =*/18).string(message.nodeId);
             if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && (typeof message.incarnation === "object" ? message.incarnation.low || message.incarnation.high : message.incarnation !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.incarnation);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -26138,7 +25159,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.NodeNameRecord();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -26175,10 +25195,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -26300,9 +25316,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.payload);
             if (message.life != null && $Object.hasOwnProperty.call(message, "life") && message.life.length)
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.life);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -26336,7 +25349,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Opening();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -26385,10 +25397,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -26532,9 +25540,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.found);
             if (message.life != null && $Object.hasOwnProperty.call(message, "life") && message.life.length)
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.life);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -26568,7 +25573,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Answer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -26638,10 +25642,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -26730,9 +25730,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.NodeNameRecord.encode(message.from, writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
             if (message.to != null && $Object.hasOwnProperty.call(message, "to"))
                 $root.raftwork.NodeNameRecord.encode(message.to, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -26766,7 +25763,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Route();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -26788,10 +25784,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -26852,7 +25844,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftEntry
          * @instance
          */
-        RaftEntry.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftEntry.prototype.term = 0;
 
         /**
          * RaftEntry index.
@@ -26860,7 +25852,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftEntry
          * @instance
          */
-        RaftEntry.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftEntry.prototype.index = 0;
 
         /**
          * RaftEntry type.
@@ -26902,9 +25894,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.type);
             if (message.data != null && $Object.hasOwnProperty.call(message, "data") && message.data.length)
                 writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.data);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -26938,7 +25927,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RaftEntry();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -26984,10 +25972,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -27048,7 +26032,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftSnapshot
          * @instance
          */
-        RaftSnapshot.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftSnapshot.prototype.index = 0;
 
         /**
          * RaftSnapshot term.
@@ -27056,7 +26040,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftSnapshot
          * @instance
          */
-        RaftSnapshot.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftSnapshot.prototype.term = 0;
 
         /**
          * RaftSnapshot confState.
@@ -27098,9 +26082,6 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ConfStateRecord.encode(message.confState, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
             if (message.data != null && $Object.hasOwnProperty.call(message, "data") && message.data.length)
                 writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.data);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -27134,7 +26115,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RaftSnapshot();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -27177,10 +26157,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -27269,7 +26245,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.to = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.to = 0;
 
         /**
          * RaftMessage from.
@@ -27277,7 +26253,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.from = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.from = 0;
 
         /**
          * RaftMessage term.
@@ -27285,7 +26261,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.term = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.term = 0;
 
         /**
          * RaftMessage logTerm.
@@ -27293,7 +26269,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.logTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.logTerm = 0;
 
         /**
          * RaftMessage index.
@@ -27301,7 +26277,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.index = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.index = 0;
 
         /**
          * RaftMessage entries.
@@ -27317,7 +26293,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.commit = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.commit = 0;
 
         /**
          * RaftMessage snapshot.
@@ -27341,7 +26317,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.RaftMessage
          * @instance
          */
-        RaftMessage.prototype.rejectHint = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        RaftMessage.prototype.rejectHint = 0;
 
         /**
          * RaftMessage context.
@@ -27414,9 +26390,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 14, wireType 0 =*/112).bool(message.hostSilent);
             if (message.waitTicks != null && $Object.hasOwnProperty.call(message, "waitTicks") && message.waitTicks !== 0)
                 writer.uint32(/* id 15, wireType 0 =*/120).uint32(message.waitTicks);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -27450,7 +26423,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.RaftMessage();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -27591,10 +26563,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -27696,9 +26664,6 @@ export const raftwork = $root.raftwork = (() => {
             if (message.messages != null && message.messages.length)
                 for (let i = 0; i < message.messages.length; ++i)
                     $root.raftwork.RaftMessage.encode(message.messages[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -27732,7 +26697,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.Frame();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -27765,10 +26729,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -27857,9 +26817,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.transferId);
             if (message.header != null && $Object.hasOwnProperty.call(message, "header") && message.header.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.header);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -27893,7 +26850,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotOffer();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -27921,10 +26877,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -27992,7 +26944,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotWant
          * @instance
          */
-        SnapshotWant.prototype.have = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotWant.prototype.have = 0;
 
         /**
          * SnapshotWant windowBytes.
@@ -28000,7 +26952,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotWant
          * @instance
          */
-        SnapshotWant.prototype.windowBytes = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotWant.prototype.windowBytes = 0;
 
         /**
          * Encodes the specified SnapshotWant message. Does not implicitly {@link raftwork.SnapshotWant.verify|verify} messages.
@@ -28024,9 +26976,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.have);
             if (message.windowBytes != null && $Object.hasOwnProperty.call(message, "windowBytes") && (typeof message.windowBytes === "object" ? message.windowBytes.low || message.windowBytes.high : message.windowBytes !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.windowBytes);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -28060,7 +27009,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotWant();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -28097,10 +27045,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -28160,7 +27104,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotProgress
          * @instance
          */
-        SnapshotProgress.prototype.have = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotProgress.prototype.have = 0;
 
         /**
          * SnapshotProgress state.
@@ -28200,9 +27144,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.state);
             if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.reason);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -28236,7 +27177,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotProgress();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -28273,10 +27213,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
@@ -28339,7 +27275,7 @@ export const raftwork = $root.raftwork = (() => {
          * @memberof raftwork.SnapshotPart
          * @instance
          */
-        SnapshotPart.prototype.number = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        SnapshotPart.prototype.number = 0;
 
         /**
          * SnapshotPart checksum.
@@ -28409,9 +27345,6 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.digest);
             if (message.reason != null && $Object.hasOwnProperty.call(message, "reason") && message.reason !== "")
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.reason);
-            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
-                for (let i = 0; i < message.$unknowns.length; ++i)
-                    writer.raw(message.$unknowns[i]);
             return writer;
         };
 
@@ -28445,7 +27378,6 @@ export const raftwork = $root.raftwork = (() => {
             }
             message = _target || new $root.raftwork.SnapshotPart();
             while (reader.pos < end) {
-                let start = reader.pos;
                 let tag = reader.tag();
                 if (tag === _end) {
                     _end = $undefined;
@@ -28509,10 +27441,6 @@ export const raftwork = $root.raftwork = (() => {
                     }
                 }
                 reader.skipType(wireType, _depth, tag);
-                if (!reader.discardUnknown) {
-                    $util.makeProp(message, "$unknowns", false);
-                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
-                }
             }
             if (length !== $undefined) {
                 if (reader.pos !== end)
