@@ -22,8 +22,8 @@ import { workloads } from "./workflows.ts";
 const USAGE = `Usage: npm run bench -- BENCHMARK [options]
 
 Benchmarks (default: --workload L1 --nodes 1):
-  --workload L1|W1|W2|W3|W4|W6|G1|G2 --nodes 1
-  --workload W1|W2|W3|W4|W6|G1|G2 --nodes 3   three processes on this machine
+  --workload L1|W1|W2|W3|W4|W6|F1|G1|G2 --nodes 1
+  --workload W1|W2|W3|W4|W6|F1|G1|G2 --nodes 3   three processes on this machine
   --workload W5 --nodes 3 [--kills 50]        failover
   --workload W7 --nodes 3 [--disturbed-by none|busy|stops|quota]
   --history 10000                             a run with that many steps

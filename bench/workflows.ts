@@ -7,6 +7,7 @@
  * - W3: 5,000 runs that sleep 1 s.
  * - W4: one run with 100 parallel steps.
  * - W6: one run with 400 parallel steps that wait 5 ms each, and one with 100 that compute for 50 ms each, on any node.
+ * - F1: the first hundred runs of W1 on new nodes, one at a time, compared with a hundred after the warm-up of W1.
  *
  * Each checks the results of all its runs. Memory and CPU are those of the measuring process, which is the leader's.
  */
@@ -48,6 +49,7 @@ export const workloads: Readonly<Record<string, Workload>> = {
   W3: measureW3,
   W4: measureW4,
   W6: measureW6,
+  F1: measureF1,
   G1: measureG1,
   G2: measureG2,
 };
@@ -88,6 +90,26 @@ async function measureW1(node: BenchNode, { seconds }: Amount): Promise<Figure[]
     figure("step_p99", percentile(steps.all, 0.99), "ms"),
     figure("gap_p50", percentile(programs.gaps.all.subarray(warmGaps), 0.5), "ms"),
     figure("step_p50_over_put_p50", percentile(steps.all, 0.5) / putP50, "x"),
+  ];
+}
+
+async function measureF1(node: BenchNode): Promise<Figure[]> {
+  const hundredMs = async (): Promise<number> => {
+    const from = performance.now();
+    for (let run = 0; run < 100; run += 1) {
+      expectSum(await node.runtime.runWorkflow(node.programs.tenSteps), STEPS_SUM);
+    }
+    return performance.now() - from;
+  };
+  const first = await hundredMs();
+  const end = performance.now() + (node.nodes > 1 ? W1_WARM_UP_MS.cluster : W1_WARM_UP_MS.alone);
+  while (performance.now() < end) await hundredMs();
+  const later = await hundredMs();
+  const figure = figuresOf("F1", node);
+  return [
+    figure("first_100_runs", first, "ms"),
+    figure("later_100_runs", later, "ms"),
+    figure("first_over_later", first / later, "x"),
   ];
 }
 
