@@ -10,7 +10,7 @@
 import { access, link, mkdir, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Level } from "level";
+import type { ChainedBatch, Level } from "level";
 import {
   PackageIncompleteError,
   RuntimeClosedError,
@@ -29,7 +29,7 @@ export interface LevelStoreOptions {
   /**
    * Bytes that LevelDB buffers in memory, and in one log file, before it writes a table. It holds up to twice this amount, and reads as
    * much when it opens.
-   * @defaultValue 64 MiB
+   * @defaultValue 16 MiB
    */
   readonly writeBufferBytes?: number | undefined;
   /** Size of the block cache, in bytes. @defaultValue 16 MiB */
@@ -55,6 +55,8 @@ const ROWS_AT_ONCE = 256;
  * them row by row from the write-ahead file.
  */
 const TABLE_AT_CLOSE_BYTES = MIB;
+/** A batch keeps the memory of its largest write, so it is replaced after a write of more bytes than this. */
+const REUSED_BATCH_BYTES_MAX = 16 * MIB;
 /** Maximum number of rows in one page of a scan. A page also ends when it exceeds PAGE_BYTES. */
 const PAGE_ROWS_MAX = 1000;
 const PAGE_BYTES = 256 * 1024;
@@ -72,12 +74,21 @@ const BYTES_PER_UNIT_MAX = 3;
 type Database = Level<string, Uint8Array> & {
   compactRange(start: string, end: string): Promise<void>;
 };
+/** `_write` is the native part of `write`: it leaves the batch open. */
+type ReusedBatch = ChainedBatch<Database, string, Uint8Array> & {
+  _write(options: { readonly sync: true }): Promise<void>;
+};
 type ReadSnapshot = ReturnType<Database["snapshot"]>;
 
 /** The store on disk. Only one instance in one process may have a directory open. */
 export class LevelStore implements KeyValueStore {
   readonly tables: TableFiles;
   readonly #database: Database;
+  /**
+   * Used for every write. The native memory of a batch is freed only by a full garbage collection, and V8 does not know its size, so a
+   * batch for each write would keep tens of megabytes on a busy node.
+   */
+  #batch: ReusedBatch | null = null;
   #writing: Promise<void> | null = null;
   #writtenBytes = 0;
   #failure: StorageFailedError | null = null;
@@ -96,7 +107,7 @@ export class LevelStore implements KeyValueStore {
       valueEncoding: "view",
       compression: false,
       createIfMissing: options.createIfMissing,
-      writeBufferSize: options.writeBufferBytes ?? 64 * MIB,
+      writeBufferSize: options.writeBufferBytes ?? 16 * MIB,
       maxFileSize: TABLE_BYTES,
       blockSize: BLOCK_BYTES,
       cacheSize: options.cacheBytes ?? 16 * MIB,
@@ -150,7 +161,9 @@ export class LevelStore implements KeyValueStore {
 
   async #write({ keys, values, seal }: WriteBatch): Promise<void> {
     invariant(keys.length === values.length, "a batch must have as many values as keys");
-    const batch = this.#database.batch();
+    this.#batch ??= this.#database.batch() as ReusedBatch;
+    const batch = this.#batch;
+    const writtenBefore = this.#writtenBytes;
     for (let row = 0; row < keys.length; row += 1) {
       if (row > 0 && row % ROWS_AT_ONCE === 0) await nextTurn();
       const key = keys[row] ?? "";
@@ -159,7 +172,11 @@ export class LevelStore implements KeyValueStore {
       if (value === null) batch.del(key);
       else batch.put(key, seal === undefined ? value : seal(key, value));
     }
-    await batch.write({ sync: true });
+    await batch._write({ sync: true });
+    batch.clear();
+    if (this.#writtenBytes - writtenBefore <= REUSED_BATCH_BYTES_MAX) return;
+    this.#batch = null;
+    await batch.close();
   }
 
   async #close(): Promise<void> {
