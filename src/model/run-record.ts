@@ -5,7 +5,7 @@
  * Decoding validates everything once.
  */
 import { raftwork } from "../gen/raftwork.js";
-import { Piece } from "../util/slab.ts";
+import { Piece, UNTIL_SAVED } from "../util/slab.ts";
 import {
   type ChildPolicy,
   type Command,
@@ -170,7 +170,7 @@ export interface MachineRecord {
 /** Encodes a run record. */
 export function encodeRunRecord(record: RunRecord): Uint8Array {
   const hasEnded = record.status !== "running";
-  return encodeMessage(raftwork.RunRecord, {
+  return encodeRow(raftwork.RunRecord, {
     runId: record.runId,
     workflowName: record.workflowName,
     workflowVersion: record.workflowVersion,
@@ -225,7 +225,7 @@ function forkedToFromWire(wire: raftwork.ForkedRun.$Properties): RunName {
 /** Encodes a pending operation. */
 export function encodeOperationRecord(record: OperationRecord): Uint8Array {
   const { deadline, attempt, failure, lastHeartbeat, child, place, debounceKey } = record;
-  return encodeMessage(raftwork.OperationRecord, {
+  return encodeRow(raftwork.OperationRecord, {
     deadline,
     attempt,
     failure: failure === null ? null : failureToWire(failure),
@@ -272,7 +272,7 @@ function childFromWire(wire: raftwork.ChildRecord.$Properties): ChildRecord {
 /** Encodes a request's outcome. */
 export function encodeRequestRecord(record: RequestRecord): Uint8Array {
   const { machineTime, runNumber, status } = record;
-  return encodeMessage(raftwork.RequestRecord, {
+  return encodeRow(raftwork.RequestRecord, {
     machineTime,
     outcome: REQUEST_OUTCOMES.indexOf(record.outcome),
     runNumber,
@@ -304,7 +304,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
 
 /** Encodes the head of a workflow id. */
 export function encodeHead({ runNumber, runsKept, chainFrom }: WorkflowHead): Uint8Array {
-  return encodeMessage(raftwork.WorkflowHead, {
+  return encodeRow(raftwork.WorkflowHead, {
     runNumber,
     runsKept,
     chainFrom: chainFrom ?? null,
@@ -324,7 +324,7 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
 
 /** Encodes the machine record. */
 export function encodeMachineRecord({ machineTime, endedRuns }: MachineRecord): Uint8Array {
-  return encodeMessage(raftwork.MachineRecord, { machineTime, endedRuns: endedRuns || null });
+  return encodeRow(raftwork.MachineRecord, { machineTime, endedRuns: endedRuns || null });
 }
 
 /** Decodes the machine record. @throws {MalformedBytesError} if it is malformed. */
@@ -454,7 +454,7 @@ export function decodeRunEvent(
 export function packHistory(records: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (const { length } of records) size += 1 + varintSize(length) + length;
-  const piece = new Piece(size);
+  const piece = new Piece(size, UNTIL_SAVED);
   for (const record of records) {
     piece.field(TAG_PACKED, record.length);
     piece.bytes(record);
@@ -538,3 +538,11 @@ export const RUN_FLAGS = {
 
 /** The name of a flag. */
 export type RunFlag = keyof typeof RUN_FLAGS;
+
+/** Encodes a row of the state. */
+function encodeRow<Wire>(
+  message: { encode(wire: Wire, writer?: never): unknown },
+  wire: NoInfer<Wire>,
+): Uint8Array {
+  return encodeMessage(message, wire, UNTIL_SAVED);
+}

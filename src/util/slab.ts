@@ -12,8 +12,18 @@ const PIECE_BYTES_MAX = 4096;
 /** Longest ASCII string that is copied in a loop. For longer ones, the call into Node pays off. */
 const LOOP_CHARACTERS_MAX = 48;
 
-let slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
-let used = 0;
+/** The current slab for pieces of a similar lifetime. */
+export interface Slabs {
+  slab: Buffer;
+  used: number;
+}
+
+const BRIEF: Slabs = { slab: Buffer.allocUnsafeSlow(SLAB_BYTES), used: 0 };
+/**
+ * For rows that stay in memory until the next save. Their slabs reach the old generation, where only a full collection frees them, so they
+ * share none with the pieces of steps.
+ */
+export const UNTIL_SAVED: Slabs = { slab: Buffer.allocUnsafeSlow(SLAB_BYTES), used: 0 };
 
 /** Copies bytes into their own memory. Use it for long-lived bytes: a view keeps its whole slab or row alive. */
 export function ownCopy(bytes: Uint8Array): Uint8Array {
@@ -24,6 +34,7 @@ export function ownCopy(bytes: Uint8Array): Uint8Array {
 export function latin1Of(bytes: Uint8Array, begin: number, end: number): string {
   const { buffer, byteOffset } = bytes;
   // Most bytes were just written, and the slab is a Buffer already.
+  const { slab } = BRIEF;
   const whole = buffer === slab.buffer ? slab : Buffer.from(buffer);
   return whole.toString("latin1", byteOffset + begin, byteOffset + end);
 }
@@ -49,19 +60,19 @@ export class Piece {
   declare private readonly size: number;
 
   /** Allocates a piece of `size` bytes. */
-  constructor(size: number) {
+  constructor(size: number, slabs: Slabs = BRIEF) {
     if (size > PIECE_BYTES_MAX) {
       this.buffer = Buffer.allocUnsafeSlow(size);
       this.begin = 0;
     } else {
-      if (used + size > SLAB_BYTES) {
-        slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-        used = 0;
+      if (slabs.used + size > SLAB_BYTES) {
+        slabs.slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+        slabs.used = 0;
       }
-      this.buffer = slab;
-      this.begin = used;
+      this.buffer = slabs.slab;
+      this.begin = slabs.used;
       // Pieces are word-aligned, which makes copying fastest.
-      used = (used + size + 7) & ~7;
+      slabs.used = (slabs.used + size + 7) & ~7;
     }
     this.at = this.begin;
     this.size = size;

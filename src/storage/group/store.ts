@@ -255,6 +255,8 @@ export class GroupStore implements LogStorage {
     const { hardState, toldIndex, origin, entries } = part;
     this.#hardState = hardState;
     this.#toldIndex = toldIndex;
+    // Only followers need applied entries. Cached, they would reach the old generation.
+    if (isAlone(this.#record.confState)) this.#cache.trimThrough(toldIndex);
     if (origin !== null) {
       this.#index = new LogIndex(origin);
       this.#positions = new EntryPositions(origin.index);
@@ -430,15 +432,18 @@ function trimmedThrough(
 
 /** Returns the retention limits. A group with a single member retains little, because a joining node starts from a snapshot. */
 function trailingOf(
-  { voters, votersOutgoing, learners, learnersNext }: ConfState,
+  confState: ConfState,
   limits: TrailingLimits,
 ): Pick<TrailingLimits, "trailingEntries" | "trailingBytes"> {
-  const peers = voters.length + votersOutgoing.length + learners.length + learnersNext.length;
-  if (peers > 1) return limits;
+  if (!isAlone(confState)) return limits;
   return {
     trailingEntries: Math.min(limits.trailingEntries, SINGLE_MEMBER_ENTRIES),
     trailingBytes: Math.min(limits.trailingBytes, SINGLE_MEMBER_BYTES),
   };
+}
+
+function isAlone({ voters, votersOutgoing, learners, learnersNext }: ConfState): boolean {
+  return voters.length + votersOutgoing.length + learners.length + learnersNext.length <= 1;
 }
 
 // Precondition checks, run before any part of a flush or save is written.
