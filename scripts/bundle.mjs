@@ -54,15 +54,15 @@ export async function bundle(root) {
       comments: false,
       minify: false,
       entryFileNames: "[name].js",
-      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands, test tools or
-      // a transport. Lazily loaded code gets its own file.
+      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands, test tools, a
+      // cluster or a transport. Lazily loaded code gets its own file.
       codeSplitting: {
         groups: [
           ...(input.client === undefined ? [] : [{ name: "calls", priority: 1, test: CALLS }]),
           {
             name: chunk,
             minShareCount: 2,
-            test: /src\/(?!(config|server|cli|client|testing)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
+            test: /src\/(?!(config|server|cli|client|testing|cluster|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
           },
         ],
       },

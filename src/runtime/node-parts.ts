@@ -10,7 +10,6 @@ import { openTransport } from "./host/open-transport.ts";
 import { openInlineCore } from "./inline-core.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
 import type { CheckedOptions } from "./options.ts";
-import { ThreadHost } from "./thread/thread-host.ts";
 import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
 /** Validated options plus the node's other dependencies. */
@@ -79,6 +78,7 @@ export async function openNodeParts(
 }
 
 async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
+  const { ThreadHost } = await import("./thread/thread-host.ts");
   const keys = await openKeys(options);
   const directory = await DataDir.acquire(options);
   let guard: NodeGuard;

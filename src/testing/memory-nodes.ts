@@ -1,4 +1,5 @@
 /** Whole nodes in one process, on injected schedulers, with the in-memory network and disks that lose unsynced writes in a crash. */
+import { ClusterNode } from "../cluster/cluster-node.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
 import { checkLimits } from "../replica/options.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
@@ -17,7 +18,7 @@ export interface MemoryNodeOptions
     OpenRuntimeOptions,
     "nodeId" | "scheduler" | "random" | "ids" | "backend" | "cluster"
   > {
-  readonly cluster: Omit<NonNullable<OpenRuntimeOptions["cluster"]>, "transport">;
+  readonly cluster: Omit<NonNullable<OpenRuntimeOptions["cluster"]>, "ClusterNode" | "transport">;
 }
 
 interface MemoryNodesOptions {
@@ -70,6 +71,7 @@ export class MemoryNodes {
       abortSignal: dying.signal,
       cluster: {
         ...options.cluster,
+        ClusterNode,
         transport: this.network.transport({ nodeId, settings: { frameBytesMax } }),
       },
     });

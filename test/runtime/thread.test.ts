@@ -5,6 +5,7 @@
 import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { ClusterNode } from "../../src/cluster/cluster-node.ts";
 import { NoQuorumError, RuntimeClosedError } from "../../src/errors/index.ts";
 import { NO_MEMBERS } from "../../src/model/members.ts";
 import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/replicated-log.ts";
@@ -487,6 +488,7 @@ describe("the host, served to the main thread", () => {
         onFatal: (error) => expect.unreachable(String(error)),
         releasing: () => Promise.resolve(),
         cluster: {
+          ClusterNode,
           transport: network.transport({ nodeId: "a" }),
           options: {
             listen: { host: "a", port: 1 },

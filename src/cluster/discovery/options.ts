@@ -5,9 +5,6 @@ import { parseAddress } from "../../transport/address.ts";
 import { type Duration, parseDuration } from "../../util/duration.ts";
 import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
-import { DnsDiscovery } from "./dns.ts";
-import { KubernetesDiscovery } from "./kubernetes.ts";
-import { MdnsDiscovery } from "./mdns.ts";
 import type { Candidate, Discovery } from "./source.ts";
 
 /** A fixed list of addresses. */
@@ -172,7 +169,10 @@ function checkDns(input: DnsDiscoveryChoice, field: string): OpenDiscovery {
   const refreshMs = Math.max(1, parseDuration(input.refresh ?? "5s", `${field}.refresh`));
   const servers = checkTexts(`${field}.servers`, input.servers ?? []);
   const options = { name, port, refreshMs, servers, scheduler: systemScheduler };
-  return (parts) => Promise.resolve(new DnsDiscovery({ ...options, ...parts }));
+  return async (parts) => {
+    const { DnsDiscovery } = await import("./dns.ts");
+    return new DnsDiscovery({ ...options, ...parts });
+  };
 }
 
 function checkMdns(
@@ -185,7 +185,10 @@ function checkMdns(
   const interfaces = checkTexts(`${field}.interface`, chosen ?? []);
   const port = checkPort(`${field}.port`, input.port ?? MDNS_PORT);
   const options = { cluster, service, interfaces, port, scheduler: systemScheduler };
-  return (parts) => Promise.resolve(new MdnsDiscovery({ ...options, ...parts }));
+  return async (parts) => {
+    const { MdnsDiscovery } = await import("./mdns.ts");
+    return new MdnsDiscovery({ ...options, ...parts });
+  };
 }
 
 function checkKubernetes(input: KubernetesDiscoveryChoice, field: string): OpenDiscovery {
@@ -194,7 +197,10 @@ function checkKubernetes(input: KubernetesDiscoveryChoice, field: string): OpenD
   const { namespace: own } = input;
   const namespace = own === undefined ? null : checkText(`${field}.namespace`, own);
   const options = { service, namespace, port, scheduler: systemScheduler };
-  return (parts) => KubernetesDiscovery.open({ ...options, ...parts });
+  return async (parts) => {
+    const { KubernetesDiscovery } = await import("./kubernetes.ts");
+    return KubernetesDiscovery.open({ ...options, ...parts });
+  };
 }
 
 function checkAuto(

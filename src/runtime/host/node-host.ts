@@ -1,7 +1,7 @@
 /** NodeHost is a Raft host that runs in the thread that creates it: the storage, log host and cluster component of one node. */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
-import { ClusterNode, type ClusterOptions } from "../../cluster/cluster-node.ts";
+import type { ClusterNode, ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { CandidateSource } from "../../cluster/discovery/discoveries.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
 import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
@@ -55,6 +55,8 @@ export interface NodeHostOptions {
   /** Transport and options of the cluster. @defaultValue none: the node is standalone */
   readonly cluster?:
     | {
+        /** The class is passed in, so that a standalone node does not load it. */
+        readonly ClusterNode: typeof ClusterNode;
         readonly transport: Transport;
         readonly options: ClusterOptions;
         /** Discovered addresses, in addition to those in the options. @defaultValue none */
@@ -248,7 +250,7 @@ async function joinCluster(
 ): Promise<ClusterNode | null> {
   const { cluster, timing, abortSignal, commandLevels = OWN_COMMAND_LEVELS } = options;
   if (cluster === undefined) return null;
-  return ClusterNode.open(
+  return cluster.ClusterNode.open(
     {
       ...options,
       store,

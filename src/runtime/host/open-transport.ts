@@ -20,13 +20,14 @@ export async function openTransport({
   limits,
 }: TransportParts): Promise<NodeHostOptions["cluster"]> {
   if (cluster === null) return undefined;
+  const { ClusterNode } = await import("../../cluster/cluster-node.ts");
   const { frameBytesMax } = checkLimits(limits);
   const { tls, compression, openWire } = cluster;
   if (openWire !== undefined) {
     const { openWireTransport } = await import("../../transport/node-transport.ts");
     const wire = await openWire({ nodeId });
     const transport = openWireTransport({ nodeId, wire, logger, settings: { frameBytesMax } });
-    return { transport, options: cluster.options };
+    return { ClusterNode, transport, options: cluster.options };
   }
   // Load gRPC and TLS lazily, because a standalone node needs neither.
   const { openGrpcTransport } = await import("../../transport/grpc-transport.ts");
@@ -37,5 +38,5 @@ export async function openTransport({
     compression,
     settings: { frameBytesMax },
   });
-  return { transport, options: cluster.options };
+  return { ClusterNode, transport, options: cluster.options };
 }

@@ -1,5 +1,7 @@
 /** One node of the simulated cluster: its disk, its address, and its successive processes. */
+
 import type { RuntimeEvents } from "../../../src/api/events.ts";
+import { ClusterNode } from "../../../src/cluster/cluster-node.ts";
 import { HISTORY_LIMITS, RETENTION } from "../../../src/model/limits.ts";
 import type { Member } from "../../../src/model/members.ts";
 import type { Replica } from "../../../src/replica/replica.ts";
@@ -300,6 +302,7 @@ export class HostNode {
       },
       cluster: {
         // On the clock of its process: it stops and dies with it.
+        ClusterNode,
         transport: new ToldTransport(
           {
             nodeId,
