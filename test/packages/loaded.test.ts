@@ -1,7 +1,10 @@
 /** Goal: a program loads only what it uses. Method: processes of the built package report the packages that they have loaded. */
 import { execFile } from "node:child_process";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 
 const lib = new URL("../../lib/", import.meta.url);
 
@@ -36,6 +39,24 @@ test("a run without an OpenTelemetry SDK does not load its API", async () => {
   const loaded = await packagesWith("testing.js", use);
   expect(loaded).toContain("protobufjs");
   expect(loaded).not.toContain("@opentelemetry/api");
+});
+
+test("the first run of a standalone node loads neither pino nor the code of clusters", async () => {
+  const dataDir = await mkdtemp(join(tmpdir(), "raftwork-loaded-"));
+  onTestFinished(() => rm(dataDir, { recursive: true }));
+  const code = `
+    const { WorkflowRuntime } = require(${JSON.stringify(new URL("index.js", lib).pathname)});
+    WorkflowRuntime.open({ dataDir: ${JSON.stringify(dataDir)}, raftHost: "inline" }).then(async (runtime) => {
+      await runtime.runWorkflow(runtime.registerWorkflow("one", 1, async (ctx) => ctx.step("s", () => 1)));
+      console.log(JSON.stringify(Object.keys(require.cache)));
+      await runtime.close();
+    });`;
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--eval", code]);
+  expect(stderr).toContain("new data directory");
+  const files = JSON.parse(stdout) as string[];
+  const own = files.filter((file) => file.startsWith(lib.pathname)).map((file) => basename(file));
+  expect(own).toEqual(["index.js", "raftwork-calls.js", "raftwork.js"]);
+  expect(files.filter((file) => file.includes("pino"))).toEqual([]);
 });
 
 test("a server loads what it needs for its first response", async () => {
