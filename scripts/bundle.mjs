@@ -88,16 +88,17 @@ const importsOfUsers = {
 };
 
 /** Packages that many programs need late or never. Each is loaded on first use. */
-const LATE = ["pino", "superjson"];
+const LATE = ["pino", "superjson", "node:tls"];
 
 /** Replaces each use of the variable that holds such a package with a require(). */
 const late = {
   name: "late packages",
   renderChunk: (code) =>
     LATE.reduce((result, name) => {
-      const held = `let ${name} = require("${name}");\n`;
+      const variable = name.replace(":", "_");
+      const held = `let ${variable} = require("${name}");\n`;
       if (!result.includes(held)) return result;
-      const uses = new RegExp(`(?<![\\w$.])${name}\\.(?=\\w)`, "g");
+      const uses = new RegExp(`(?<![\\w$.])${variable}\\.(?=\\w)`, "g");
       return result.replace(held, "").replaceAll(uses, `(require("${name}")).`);
     }, code),
 };

@@ -25,6 +25,9 @@ import { writeLine } from "./logger.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 import { decodeToMain, encodeToHost, RingPort, ThreadRing } from "./ring.ts";
 
+/** A quarter of V8's default, which saves 24 MB. Few objects of the thread survive, so collections still take about 2 % of its time. */
+const YOUNG_GENERATION_MEBIBYTES = 12;
+
 /** The `workerData` of the thread. */
 export interface ThreadData {
   /** Real path of the data directory. The main thread has locked it and opens its database first. */
@@ -74,6 +77,7 @@ function startWorker(entry: URL, workerData: ThreadData): Worker {
       // The thread needs none of the main thread's loaders or inspectors.
       execArgv: [],
       env: threadEnvironment(process.env),
+      resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MEBIBYTES },
     });
   } catch (error) {
     throw error instanceof TypeError ? missing(error) : error;
