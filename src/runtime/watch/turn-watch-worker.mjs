@@ -6,10 +6,9 @@
  * Plain JavaScript, so that the same file runs from the sources and from the built package. turn-watch.ts defines the layout of the shared
  * cells.
  */
-
-// An import would also load all that these modules load lazily, such as promises and streams.
-const { closeSync, fsyncSync, openSync, writeSync } = process.getBuiltinModule("node:fs");
-const { workerData } = process.getBuiltinModule("node:worker_threads");
+import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
+import { createRequire } from "node:module";
+import { workerData } from "node:worker_threads";
 
 const INIT_PID = 1;
 /** Conventional exit code of a process killed by SIGKILL. */
@@ -125,7 +124,7 @@ function textOf({ level: _level, pid: _pid, name: _name, time, msg, ...fields })
  * JavaScript.
  */
 function exitFromWithin() {
-  const { Session } = process.getBuiltinModule("node:inspector");
+  const { Session } = createRequire(import.meta.url)("node:inspector");
   const session = new Session();
   session.connectToMainThread();
   session.post("Runtime.evaluate", { expression: `process.reallyExit(${KILLED_CODE})` });
