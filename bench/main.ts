@@ -16,6 +16,7 @@ import { withNode } from "./node.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
+import { measureSearch } from "./search.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
 
@@ -33,6 +34,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --opening 10000                             opening a node with that many runs
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
+  --search 100000                             searching that many runs in the dashboard
   --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
   --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
@@ -63,6 +65,7 @@ const { values, positionals } = parseArgs({
     opening: { type: "string" },
     loading: { type: "string" },
     page: { type: "string" },
+    search: { type: "string" },
     backup: { type: "string" },
     counts: { type: "boolean" },
     compare: { type: "string" },
@@ -135,6 +138,7 @@ const SIZED = [
   { option: "opening", min: 1, measure: measureOpening },
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
+  { option: "search", min: 1000, measure: measureSearch },
   { option: "backup", min: 1, measure: measureBackup },
 ] as const;
 

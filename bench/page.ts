@@ -116,7 +116,7 @@ async function measure(plan: Plan, bytes: number): Promise<[string, number, stri
 }
 
 /** Finds the longest gap between two ticks of a 1 ms timer: by the clock, and in processor time, which other programs do not add to. */
-function watchMainThread(): () => { wallMs: number; cpuMs: number } {
+export function watchMainThread(): () => { wallMs: number; cpuMs: number } {
   const longest = { wallMs: 0, cpuMs: 0 };
   let [wall, cpu] = [performance.now(), threadCpuMs()];
   const timer = setInterval(() => {

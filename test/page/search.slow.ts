@@ -12,7 +12,7 @@ import type { RunsAnswer } from "../../src/server/answers.ts";
 import { serve } from "../../src/server/index.ts";
 import { newToken } from "../../src/server/tokens.ts";
 import { got } from "../server/support/served.ts";
-import { IS_FULL } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openPage } from "./browser.ts";
 import { task, useShop } from "./tasks.ts";
@@ -128,7 +128,11 @@ task(shop, "pause all schedules", { clicks: 3 }, async ({ page, click }) => {
 
 test("a search says where it matched, or what to try instead", async () => {
   const { page, complaints } = await openPage(shop.browser, `${shop.server.url}?since=2h&q=BANK`);
-  await page.locator(".row", { hasText: `error: Error: bank says ${HTML}` }).waitFor();
+  await page
+    .locator(".row", { hasText: `Error: bank says ${HTML}` })
+    .locator("mark")
+    .getByText("bank")
+    .waitFor();
   expect(await page.getByRole("textbox", { name: "From" }).inputValue()).toBe("2h");
   for (const [q, link, first] of [
     ["payuot", "Did you mean payout?", "payout-4"],
@@ -148,7 +152,7 @@ test("a search says where it matched, or what to try instead", async () => {
   await page.context().close();
 });
 
-test("a backfill starts the runs of a past period", async () => {
+fullTest("a backfill starts the runs of a past period", async () => {
   const { page } = await openPage(shop.browser, `${shop.server.url}?page=schedules`);
   await page.getByRole("button", { name: "Backfill stock" }).click();
   await page.getByLabel("From").fill("2019-01-01");
@@ -156,7 +160,7 @@ test("a backfill starts the runs of a past period", async () => {
   await page.getByRole("button", { name: "Backfill", exact: true }).click();
   const runs = async () => (await shop.runtime.getSchedule("stock").describe()).recentRuns.length;
   await expect.poll(runs, EVENTUALLY).toBe(2);
-  if (IS_FULL) await page.getByRole("link", { name: /^29 Feb 2024.*: completed$/ }).waitFor();
+  await page.getByRole("link", { name: /^29 Feb 2024.*: completed$/ }).waitFor();
   await page.context().close();
 });
 

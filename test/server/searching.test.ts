@@ -161,3 +161,31 @@ test.each([
   const { runs } = (await node.get<RunsAnswer>("/runs?q=vatid")).body;
   expect(runs.map(({ match }) => match?.excerpt)).toEqual(found.map(() => "…d (reading 'vatId')"));
 });
+
+test("a search that its caller has abandoned is no failure of the node", async () => {
+  await using node = await openServed([order], { auth: { anonymous: "read" } });
+  for (const path of ["runs", "run-counts"]) {
+    const url = `${node.server.url}api/v1/${path}?q=c-7`;
+    const response = await node.server.fetch(new Request(url, { signal: AbortSignal.abort() }));
+    expect(response.status).toBe(499);
+  }
+});
+
+test("a search gives the thread to other work when its time slice is over", async () => {
+  await using node = await openServed([invoice]);
+  const ids = Array.from({ length: 20 }, (_, at) => `invoice-${at}`);
+  await Promise.all(ids.map((workflowId) => node.runtime.startWorkflow(invoice, "", { workflowId })));
+  const { reader } = insideOf(node.runtime)?.core.group ?? expect.unreachable();
+  const { scheduler } = insideOf(node.runtime)?.core ?? expect.unreachable();
+  // Every reading of the clock takes 1 ms. Running runs are in memory, so nothing else would end the task.
+  let time = scheduler.now();
+  const clock = vi.spyOn(scheduler, "now").mockImplementation(() => ++time);
+  onTestFinished(() => clock.mockRestore());
+  const order: string[] = [];
+  setImmediate(() => order.push("other work"));
+  const query = listRequest({ status: "running" }, {});
+  const { runs } = await reader.list({ ...query, text: { text: "-1", inValues: true } }, () => false);
+  clock.mockRestore();
+  order.push(`${runs.length} found`);
+  expect(order).toEqual(["other work", "11 found"]);
+});

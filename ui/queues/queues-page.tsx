@@ -57,7 +57,7 @@ function Card({ queue, onToggle }: { readonly queue: Queue; readonly onToggle: (
       </p>
       <div>
         <p class="hint">
-          {limitsText(limits ?? {}) || "No limits"}
+          Limit: {limitsText(limits ?? {}) || "none"}
           {areLimitsSet && " (overrides the code)"}
         </p>
         {isPaused && <p class="warning">Paused: no waiting run starts</p>}

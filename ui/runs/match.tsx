@@ -21,7 +21,8 @@ export function Marked({ text }: { readonly text: string }) {
 export function Match({ match }: { readonly match: NonNullable<RunRow["match"]> }) {
   return (
     <span class="match" title={match.excerpt}>
-      {match.name ?? match.field}: <Marked text={match.excerpt} />
+      {match.field !== "error" && `${match.name ?? match.field}: `}
+      <Marked text={match.excerpt} />
     </span>
   );
 }
