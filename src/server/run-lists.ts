@@ -60,6 +60,8 @@ interface CountsRequest extends SearchRequest {
 
 /** Maximum number of pending operations in a row. */
 const PENDING_MAX = 8;
+/** Histories that are read together are also decoded together, which holds the main thread. */
+const SHAPES_AT_ONCE = 20;
 
 /** Returns one page of rows. @throws {InvalidArgumentError} for a cursor of another list. */
 export async function listRows(
@@ -73,16 +75,13 @@ export async function listRows(
   const page = request.page ?? (await group.calls.list(query, { ...node.bounds(), abortSignal }));
   const asOf = node.asOf();
   const matchOf = query.text && group.reader.matcher(query.text);
-  const rows = page.runs.flatMap((run) => {
+  const rows: RunRow[] = [];
+  await node.inSlices(page.runs, (run) => {
     const runStatus = group.reader.statusSummary(run);
-    if (runStatus === null) return [];
-    return [{ ...runRow(node, runStatus, asOf.time), match: matchOf?.(run) ?? undefined }];
+    if (runStatus === null) return;
+    rows.push({ ...runRow(node, runStatus, asOf.time), match: matchOf?.(run) ?? undefined });
   });
-  const withShape = async (row: RunRow): Promise<RunRow> => ({
-    ...row,
-    shape: await shapes.of(row),
-  });
-  const runs = request.shape ? await Promise.all(rows.map(withShape)) : rows;
+  const runs = request.shape ? await withShapes(node, rows, shapes) : rows;
   // Lists omit the runs that implement schedules, so the count omits them too.
   const schedules = [...group.workflowsInUse()].filter(({ name }) => name === SCHEDULE_WORKFLOW);
   const running = schedules.reduce((count, { runs: own }) => count - own, group.activeRuns);
@@ -90,6 +89,23 @@ export async function listRows(
   const { nextCursor, machineTime: listedAt } = page;
   const { leaderNodeId } = node.core.clusterAdmin.info();
   return { asOf, runs, nextCursor, counts, listedAt, leaderNodeId };
+}
+
+async function withShapes(
+  node: ServedNode,
+  rows: readonly RunRow[],
+  shapes: RunShapes,
+): Promise<RunRow[]> {
+  const withShape = async (row: RunRow): Promise<RunRow> => ({
+    ...row,
+    shape: await shapes.of(row),
+  });
+  const all: RunRow[] = [];
+  for (let at = 0; at < rows.length; at += SHAPES_AT_ONCE) {
+    if (at > 0) await node.pause();
+    all.push(...(await Promise.all(rows.slice(at, at + SHAPES_AT_ONCE).map(withShape))));
+  }
+  return all;
 }
 
 /** Counts the matching runs. @throws {InvalidArgumentError} if `by` is not a known grouping. */

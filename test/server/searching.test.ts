@@ -1,6 +1,8 @@
 /** Goal: lists and counts by attributes, text and time over HTTP. Method: a node with its server, and runs that have attributes of all kinds. */
 import { defineWorkflow } from "raftwork";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { listRequest } from "../../src/api/list-request.ts";
+import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import type { RunCountsAnswer, RunsAnswer } from "../../src/server/answers.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
@@ -91,12 +93,12 @@ async function idsOf(node: Served, query: Record<string, string | number>): Prom
 }
 
 /** Ends a waiting invoice, and returns the time of its end once the clock has passed it. */
-async function end({ runtime, get }: Served, workflowId: string): Promise<number> {
-  const run = runtime.getRun(workflowId);
+async function end(node: Served, workflowId: string): Promise<number> {
+  const run = node.runtime.getRun(workflowId);
   await run.signal("go");
   await run.waitForCompletion().catch(() => {});
   const closedAt = (await run.describe()).closedAt ?? 0;
-  const time = async () => (await get<RunsAnswer>("/runs")).body.asOf.time;
+  const time = async () => (await node.get<RunsAnswer>("/runs")).body.asOf.time;
   await expect.poll(time, EVENTUALLY).toBeGreaterThan(closedAt + 1);
   return closedAt;
 }
@@ -174,18 +176,22 @@ test("a search that its caller has abandoned is no failure of the node", async (
 test("a search gives the thread to other work when its time slice is over", async () => {
   await using node = await openServed([invoice]);
   const ids = Array.from({ length: 20 }, (_, at) => `invoice-${at}`);
-  await Promise.all(ids.map((workflowId) => node.runtime.startWorkflow(invoice, "", { workflowId })));
-  const { reader } = insideOf(node.runtime)?.core.group ?? expect.unreachable();
-  const { scheduler } = insideOf(node.runtime)?.core ?? expect.unreachable();
+  await Promise.all(
+    ids.map((workflowId) => node.runtime.startWorkflow(invoice, "", { workflowId })),
+  );
+  const { group, scheduler } = insideOf(node.runtime)?.core ?? expect.unreachable();
   // Every reading of the clock takes 1 ms. Running runs are in memory, so nothing else would end the task.
   let time = scheduler.now();
   const clock = vi.spyOn(scheduler, "now").mockImplementation(() => ++time);
   onTestFinished(() => clock.mockRestore());
-  const order: string[] = [];
-  setImmediate(() => order.push("other work"));
+  const seen: string[] = [];
+  setImmediate(() => seen.push("other work"));
   const query = listRequest({ status: "running" }, {});
-  const { runs } = await reader.list({ ...query, text: { text: "-1", inValues: true } }, () => false);
+  const { runs } = await group.reader.list(
+    { ...query, text: { text: "-1", inValues: true } },
+    () => false,
+  );
   clock.mockRestore();
-  order.push(`${runs.length} found`);
-  expect(order).toEqual(["other work", "11 found"]);
+  seen.push(`${runs.length} found`);
+  expect(seen).toEqual(["other work", "11 found"]);
 });

@@ -326,6 +326,7 @@ export class RunReader {
       const { range, limit } = scan;
       if (scan === PAUSE) {
         await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
+        await host.loaded();
         this.#sliceStartedAt = scheduler.now();
       }
       const known =
