@@ -80,45 +80,49 @@ async function expectRuns(page: Page, ids: readonly string[]): Promise<void> {
   expect(await page.locator("img").count()).toBe(0);
 }
 
-task(shop, "find the order of a customer", { clicks: 0 }, async ({ page, width, paste }) => {
-  await paste(page.getByRole("searchbox"), "c_1071");
+task(shop, "find the order of a customer", { clicks: 0 }, async (user) => {
+  const { page, width } = user;
+  await user.paste(page.getByRole("searchbox"), "c_1071");
   await expectRuns(page, ["order-48182"]);
   await page.locator(".row", { hasText: "customer: c_1071" }).waitFor();
   await tab(page, "All 1").waitFor();
   if (width > 800) await page.getByRole("heading", { name: "order-48182" }).waitFor();
 });
 
-task(shop, "see what failed in a period", { clicks: 2 }, async ({ page, click }) => {
-  await click(page.getByRole("textbox", { name: "From" }));
+task(shop, "see what failed in a period", { clicks: 2 }, async (user) => {
+  const { page } = user;
+  await user.click(page.getByRole("textbox", { name: "From" }));
   await page.keyboard.type(period.from);
   await page.keyboard.press("Tab");
   await page.keyboard.type(period.to);
-  await click(tab(page, "Failed"));
+  await user.click(tab(page, "Failed"));
   await expectRuns(page, ["payout-2", "payout-1"]);
   await tab(page, "Failed 2").waitFor();
   await tab(page, "Ended 3").waitFor();
   expect(page.url()).toMatch(/from=\d{4}-.*Z&to=\d{4}-.*Z/);
 });
 
-task(shop, "pause a queue", { clicks: 2 }, async ({ page, click }) => {
-  await click(page.getByRole("link", { name: "Queues" }));
+task(shop, "pause a queue", { clicks: 2 }, async (user) => {
+  const { page } = user;
+  await user.click(page.getByRole("link", { name: "Queues" }));
   const card = page.locator(".card", { hasText: queue.name });
   await card.getByText("4 waiting 2 running").waitFor();
   await card.getByText("2 at a time").waitFor();
   await card.getByText(HTML, { exact: true }).waitFor();
   onTestFinished(() => shop.runtime.getQueue(queue.name).resume());
-  await click(card.getByRole("button", { name: "Pause" }));
+  await user.click(card.getByRole("button", { name: "Pause" }));
   await card.getByText("Paused: no waiting run starts").waitFor();
   expect((await shop.runtime.getQueue(queue.name).describe()).isPaused).toBe(true);
 });
 
-task(shop, "pause all schedules", { clicks: 3 }, async ({ page, click }) => {
-  await click(page.getByRole("link", { name: "Schedules" }));
+task(shop, "pause all schedules", { clicks: 3 }, async (user) => {
+  const { page } = user;
+  await user.click(page.getByRole("link", { name: "Schedules" }));
   const marks = page.locator(".card", { hasText: `sales ${HTML}` }).locator(".recent svg");
   const labels = () => marks.evaluateAll((all) => all.map(({ ariaLabel }) => ariaLabel));
   await expect.poll(labels, EVENTUALLY).toEqual(["completed", "failed", "completed"]);
-  await click(page.getByRole("checkbox", { name: "Select all" }), "Space");
-  await click(page.getByRole("button", { name: "Pause 2 selected" }));
+  await user.click(page.getByRole("checkbox", { name: "Select all" }), "Space");
+  await user.click(page.getByRole("button", { name: "Pause 2 selected" }));
   await page.getByRole("button", { name: "Resume 2 selected" }).waitFor();
   for (const { scheduleId, pausedAt } of (await shop.runtime.listSchedules()).schedules) {
     expect(pausedAt).not.toBeNull();

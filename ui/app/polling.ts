@@ -32,15 +32,15 @@ export function usePolled<T>(load: () => Promise<T>, pauseMs: number): Polled<T>
     }
   };
   useEffect(() => {
-    let isOver = false;
+    const unmounted = new AbortController();
     void (async () => {
-      while (!isOver) {
+      while (!unmounted.signal.aborted) {
         if (!document.hidden) await reload();
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
       }
     })();
     return () => {
-      isOver = true;
+      unmounted.abort();
     };
   }, []);
   const change = async (send: () => Promise<unknown>): Promise<void> => {

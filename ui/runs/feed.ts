@@ -68,7 +68,8 @@ export class Feed {
       return now !== undefined ? [now] : reaches(row) ? [] : [row];
     });
     this.rows.value = this.held.value > 0 ? kept : sorted([...started, ...kept]);
-    for (let pages = 0; isFirstLoad && pages < SHORT_PAGES_MAX; pages += 1) {
+    if (!isFirstLoad) return;
+    for (let pages = 0; pages < SHORT_PAGES_MAX; pages += 1) {
       if (this.#cursor === null || this.rows.peek().length >= PAGE) return;
       await this.more();
     }
