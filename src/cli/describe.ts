@@ -1,10 +1,11 @@
-/** `raftwork describe`: prints the status of a run, its timeline and its variables. */
+/** `raftwork describe`: prints the status of a run, its timeline, its children and its variables. */
 import stringWidth from "string-width";
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";
-import { summarizeStatus } from "../view/status.ts";
+import { runningSteps } from "../view/running-steps.ts";
+import { briefOf, summarizeStatus } from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -26,7 +27,9 @@ export async function describe(workflowId: string, flags: DescribeFlags): Promis
   const events: HistoryEventAnswer[] = [];
   let shown = 0;
   const frame = async (): Promise<Frame> => {
-    const run = await client.request<RunAnswer>(runPath(workflowId), { query: { run: flags.run } });
+    const run = await client.request<RunAnswer>(runPath(workflowId), {
+      query: { run: flags.run, shape: flags.json ? undefined : "true" },
+    });
     if (flags.json) return { lines: jsonLines([run]) };
     if (!flags.timeline) return { lines: [...headLines(run, screen), ...valueLines(run, screen)] };
     // With `--watch`, a new run may have taken over the id.
@@ -58,13 +61,48 @@ function headLines(run: RunAnswer, screen: Screen): string[] {
         .split("\n")
         .map((line) => `  ${line}`),
     );
-  return lines;
+  return [...lines, ...detailLines(run, screen)];
+}
+
+/** Returns the user's part of the stack, the related runs, the running steps and the approval requests. */
+function detailLines(run: RunAnswer, screen: Screen): string[] {
+  const { stack, failedBecauseOf: origin, ancestors, approvals = [], asOf } = run;
+  const lines = stack
+    .filter(({ isLibrary }) => !isLibrary)
+    .map(({ name, file, line }) => `    at ${file}:${line}${name === "" ? "" : ` (${name})`}`);
+  if (origin !== null) lines.push(`  Caused by ${origin.workflowId} run ${origin.runNumber}`);
+  for (const { text, heartbeat } of runningSteps(run.pendingOperations, asOf.time)) {
+    lines.push(`  ${text}`, ...(heartbeat === null ? [] : [`    ${heartbeat}`]));
+  }
+  for (const { id, toolName, input } of approvals) {
+    lines.push(`  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`);
+  }
+  const path = ancestors.map(({ workflowId }) => workflowId).join(" › ");
+  const shown = lines.map(oneLine);
+  return path === "" ? shown : [...shown, screen.paint("soft", oneLine(`Child of ${path}`))];
+}
+
+function childLines({ children, childCount, asOf }: RunAnswer, screen: Screen): string[] {
+  if (children.length === 0) return [];
+  const rows = children.map((child) => {
+    const status = summarizeStatus(child, asOf.time);
+    return [
+      child.workflowId,
+      `${child.runNumber}`,
+      { text: briefOf(status), style: styleOf(status.mark) },
+    ];
+  });
+  const headings = [
+    { name: "CHILD" },
+    { name: "RUN", isFigure: true },
+    { name: "DETAILS" },
+  ] as const;
+  const more = childCount - children.length;
+  return ["", ...tableLines(headings, rows, screen), ...(more > 0 ? [`and ${more} more`] : [])];
 }
 
 function drawn(run: RunAnswer, events: readonly HistoryEventAnswer[], screen: Screen): string[] {
-  const { startedAt, closedAt, pendingOperations } = run;
-  const source = { startedAt, closedAt, pendingOperations, events };
-  const lines = timelineLines(timelineOf(source, run.asOf.time), screen);
+  const lines = timelineLines(timelineOf({ ...run, events }, run.asOf.time), screen);
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
@@ -80,12 +118,13 @@ function valueLines(run: RunAnswer, screen: Screen): string[] {
       ? []
       : ["", ...tableLines([{ name }, { name: "VALUE" }], rows, screen)];
   });
+  lines.unshift(...childLines(run, screen));
   const hidden = "This server shows values to admins only.";
   return run.areValuesHidden ? [...lines, "", cutText(hidden, screen.width ?? 80)] : lines;
 }
 
 // The timeline as text: `█` is a running step, `x` a failed attempt, `-` the delay before a retry, `·` a wait. Variables are bands that
-// show their values.
+// show their values, or curves if they are numbers.
 
 /** Width of the timeline if the output is not a terminal. */
 const WIDTH_DEFAULT = 100;
@@ -93,6 +132,9 @@ const NAME_WIDTH_MAX = 28;
 const AXIS_WIDTH_MIN = 20;
 const FOLD_WIDTH = 6;
 const FIGURE_WIDTH = 12;
+const LEVELS = "▁▂▃▄▅▆▇█";
+/** A numeric variable with fewer values shows them as text. */
+const CURVE_VALUES_MIN = 5;
 
 const SYMBOLS: Readonly<Record<BarKind, string>> = {
   work: "█",
@@ -159,7 +201,26 @@ function barLine({ bars }: TimelineRow, axis: Axis, width: number): string {
   return line.join("").trimEnd();
 }
 
-function bandLine({ bands }: VariableRow, axis: Axis, width: number): string {
+/** Draws the value of a numeric variable in each column as a height between its minimum and maximum. */
+function curveLine({ bands }: VariableRow, axis: Axis, width: number): string {
+  const values = bands.map(({ value }) => Number(value));
+  const min = values.reduce((one, other) => Math.min(one, other));
+  const range = values.reduce((one, other) => Math.max(one, other)) - min;
+  const line = Array.from({ length: width }, () => " ");
+  for (const [at, { from, to }] of bands.entries()) {
+    const level = range === 0 ? 0 : ((values[at] ?? 0) - min) / range;
+    const first = Math.min(width - 1, Math.floor(axis.positionOf(from)));
+    const end = to === null ? width : Math.floor(axis.positionOf(to));
+    line.fill(LEVELS.charAt(Math.round(level * (LEVELS.length - 1))), first, end);
+  }
+  return line.join("");
+}
+
+function bandLine(row: VariableRow, axis: Axis, width: number): string {
+  const { bands } = row;
+  const isCurve =
+    bands.length >= CURVE_VALUES_MIN && bands.every(({ value }) => typeof value === "number");
+  if (isCurve) return curveLine(row, axis, width);
   let line = "";
   let taken = 0;
   for (const { from, to, value } of bands) {

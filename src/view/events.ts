@@ -15,7 +15,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   RunContinueAsNew: "Continued as new",
 };
 
-/** Describes an event. `config` is the configuration of the event's graph node, as text. */
+/** Describes an event. `config` follows the name: the configuration of a graph node, the id of a child or the input of a tool. */
 export function eventText(event: ShownEvent, config = ""): string {
   const { type, key, value } = event;
   if (type === "Signal") return `signal ${key ?? ""}`;
@@ -31,13 +31,27 @@ export function eventText(event: ShownEvent, config = ""): string {
   if (type === "TimerFired") return timerText(operation, name);
   if (type === "UpdateCompleted")
     return `update ${name} ${event.hasFailed ? "failed" : "completed"}`;
+  if (operation.kind === "child") return `child ${name} ${childText(event)}`;
   if (type !== "Checkpoint") return `${plain} ${name}`;
   if (operation.kind === "var" && event.preview !== undefined) {
     return `${name} = ${event.preview.text.slice(0, VALUE_CHARACTERS_MAX)}…`;
   }
   if (operation.kind === "var") return `${name} = ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (operation.kind === "patch") return `patch: ${name}`;
+  if (event.model !== undefined) return `${name}: ${tokensText([event.model])}`;
   return `${name} ${event.hasFailed ? "failed" : "done"}`;
+}
+
+/** Sums the usage of model calls, as `1,840 + 212 tokens`: input, then output. */
+export function tokensText(calls: readonly NonNullable<ShownEvent["model"]>[]): string {
+  const sum = (side: "inputTokens" | "outputTokens"): string =>
+    calls.reduce((total, call) => total + call[side], 0).toLocaleString("en");
+  return `${sum("inputTokens")} + ${sum("outputTokens")} tokens`;
+}
+
+function childText({ type, hasFailed }: ShownEvent): string {
+  if (type === "ChildEnded") return hasFailed ? "did not complete" : "completed";
+  return hasFailed ? "did not start" : "started";
 }
 
 function attemptText(value: unknown): string {
@@ -55,6 +69,7 @@ export interface ShownEvent extends Omit<HistoryEvent, "value"> {
   readonly value?: unknown;
   /** Start of a long value as JSON text, in place of `value`. */
   readonly preview?: { readonly text: string } | undefined;
+  readonly model?: { readonly inputTokens: number; readonly outputTokens: number } | undefined;
 }
 
 /** Returns the error of a failure event; null for any other event. */

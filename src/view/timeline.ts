@@ -5,10 +5,10 @@
  * A history records the start and end of a step, but only the end of a wait. A wait is drawn from the last earlier event in its own or an
  * enclosing scope, which is when the function reached it.
  */
-import type { PendingOperation } from "../api/description.ts";
 import type { ShownEvent } from "./events.ts";
 import { joined, packLanes, type Span } from "./lanes.ts";
 import { type OperationName, operationName, rowName } from "./operation-name.ts";
+import type { ShownOperation } from "./status.ts";
 import { type VariableRow, variableRows } from "./variables.ts";
 
 /** Kind of a bar: a step attempt, a failed attempt, the delay before a retry, or a wait. */
@@ -42,7 +42,7 @@ export interface TimelineRow {
 export interface Timeline extends Span {
   readonly rows: readonly TimelineRow[];
   readonly variables: readonly VariableRow[];
-  /** Periods in which steps ran, sorted and merged. */
+  /** Periods in which steps of the run or its children ran, sorted and merged. */
   readonly busy: readonly Span[];
 }
 
@@ -52,21 +52,81 @@ export interface TimelineSource {
   /** Null while the run is running. */
   readonly closedAt: number | null;
   readonly events: readonly ShownEvent[];
-  readonly pendingOperations: readonly PendingOperation[];
+  readonly pendingOperations: readonly ShownOperation[];
+  /** True while the cluster is held, and no step starts. */
+  readonly isHeld?: true | undefined;
+  readonly children?: readonly TimelineChild[] | undefined;
+}
+
+/** A child of the run. */
+export interface TimelineChild {
+  readonly startedAt: number;
+  readonly closedAt: number | null;
+  readonly pendingOperations: readonly ShownOperation[];
+  /** The periods in which its own steps and children ran. */
+  readonly shape?:
+    | readonly {
+        readonly startedAt: number;
+        readonly endedAt: number;
+        readonly hasFailed: boolean;
+      }[]
+    | undefined;
+}
+
+/** Returns one row for a child: a wait for its lifetime, and on that its work. */
+export function childRow(
+  { startedAt, closedAt, pendingOperations, shape = [] }: TimelineChild,
+  now: number,
+): TimelineRow {
+  const bar = (from: number, to: number, look: BarKind): Bar => ({
+    from,
+    to,
+    look,
+    lane: 0,
+    index: null,
+  });
+  const bars = shape.map((piece) =>
+    bar(piece.startedAt, piece.endedAt, piece.hasFailed ? "failed" : "work"),
+  );
+  const isWorking = pendingOperations.some(
+    ({ kind, attempt }) => kind === "child" || (kind === "step" && attempt === 0),
+  );
+  if (isWorking) bars.push(bar(Math.max(startedAt, ...bars.map(({ to }) => to)), now, "work"));
+  bars.unshift(bar(startedAt, closedAt ?? now, "wait"));
+  return { name: "", count: 1, failed: 0, lanes: 1, isDense: false, bars };
 }
 
 /** Builds the timeline of a run at `now`, which is machine time in ms. */
 export function timelineOf(
-  { startedAt, closedAt, events: allEvents, pendingOperations }: TimelineSource,
+  {
+    startedAt,
+    closedAt,
+    events: allEvents,
+    pendingOperations,
+    isHeld,
+    children = [],
+  }: TimelineSource,
   now: number,
 ): Timeline {
   const events = ownTimes(allEvents, startedAt);
   const to = Math.max(closedAt ?? now, startedAt, events.at(-1)?.time ?? 0);
   const drawing = new Drawing(startedAt);
   for (const event of events) drawing.add(event);
-  if (closedAt === null) drawing.addOpen(pendingOperations, to);
-  const busy = drawing.busy();
-  return { from: startedAt, to, rows: drawing.rows(busy), variables: variableRows(events), busy };
+  const pending = isHeld
+    ? pendingOperations.map((one) => ({ ...one, startedAt: null }))
+    : pendingOperations;
+  if (closedAt === null) drawing.addOpen(pending, to);
+  const own = drawing.busy();
+  // The work of children is not idle time. A child may be older than a fork, and may outlive its parent.
+  const below = children
+    .flatMap((child) => childRow(child, to).bars.filter(({ look }) => look !== "wait"))
+    .map((bar) => ({ from: Math.max(bar.from, startedAt), to: Math.min(bar.to, to) }))
+    .filter((span) => span.from < span.to);
+  const busy =
+    below.length === 0
+      ? own
+      : joined([...own, ...below].sort((one, other) => one.from - other.from));
+  return { from: startedAt, to, rows: drawing.rows(own), variables: variableRows(events), busy };
 }
 
 /** Moves the events that a fork copied to its start: they happened before it and took none of its time. */
@@ -121,7 +181,7 @@ class Drawing {
   }
 
   /** Adds the pending operations and the updates in progress. */
-  addOpen(operations: readonly PendingOperation[], now: number): void {
+  addOpen(operations: readonly ShownOperation[], now: number): void {
     for (const operation of operations) {
       if (!operation.key.startsWith("$")) this.#addPending(operation, now);
     }
@@ -147,12 +207,14 @@ class Drawing {
     return rows.sort((one, other) => (one.bars[0]?.from ?? 0) - (other.bars[0]?.from ?? 0));
   }
 
-  #addPending({ key, kind, attempt, nextAttemptAt }: PendingOperation, now: number): void {
+  #addPending({ key, kind, attempt, nextAttemptAt, startedAt }: ShownOperation, now: number): void {
     if (hasNoRow(kind)) return;
     const name = operationName(key);
     const { bars } = this.#operation(name, key);
     const from = Math.min(now, bars.at(-1)?.to ?? this.#lastBefore(name.path));
-    if (kind !== "step") bars.push({ from, to: now, look: "wait", index: null });
+    if (kind !== "step" || (startedAt === null && attempt === 0)) {
+      bars.push({ from, to: now, look: "wait", index: null });
+    } else if (startedAt === null) bars.push({ from, to: now, look: "delay", index: null });
     else if (attempt === 0 || nextAttemptAt === null) {
       bars.push({ from, to: now, look: "work", index: null });
     } else {

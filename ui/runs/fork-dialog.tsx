@@ -1,10 +1,17 @@
 /** The dialog that forks a run from an event. */
-import type { HistoryEventAnswer, RunAnswer, StartedAnswer } from "../../src/server/answers.ts";
+import { type Signal, useSignal } from "@preact/signals";
+import type {
+  HistoryEventAnswer,
+  RunAnswer,
+  RunRow,
+  StartedAnswer,
+} from "../../src/server/answers.ts";
 import { eventText } from "../../src/view/events.ts";
 import { navigate } from "../app/address.ts";
 import { runPath, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
+import { allows } from "./allowed.ts";
 import { refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
@@ -17,7 +24,11 @@ interface ForkProps {
 
 /** Asks for the options, starts the fork and opens it. */
 export function ForkDialog({ run, event, onClose }: ForkProps) {
-  const { workflowId, runNumber, workflowName, workflowVersion, status } = run;
+  const isForChild = useSignal(false);
+  const origin = event === null ? run.failedBecauseOf : null;
+  const child = origin?.isNewest === true && allows(origin, "fork") ? origin : null;
+  const { workflowId, runNumber, workflowName, workflowVersion, status } =
+    (isForChild.value && child) || run;
   const versions =
     workflows.value?.workflows
       .find(({ name }) => name === workflowName)
@@ -45,6 +56,7 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
       onSubmit={submit}
       onClose={onClose}
     >
+      {child !== null && <ChildFirst parent={run} child={child} isForChild={isForChild} />}
       <p>
         A new run starts with the results of the steps completed{" "}
         {event === null ? "before the failure" : "before this event"}. Only the later steps run
@@ -73,5 +85,40 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
         Also copy the signals received later
       </label>
     </Dialog>
+  );
+}
+
+interface ChildFirstProps {
+  readonly parent: RunRow;
+  readonly child: RunRow;
+  readonly isForChild: Signal<boolean>;
+}
+
+/** Offers to resume the run in which the failure started. A parent does not receive the result of a forked child. */
+function ChildFirst({ parent, child, isForChild }: ChildFirstProps) {
+  const choices = [
+    [
+      true,
+      child,
+      `The failure started here. It continues at its failed step, and ${parent.workflowId} stays failed.`,
+    ],
+    [false, parent, "It runs its failed child again from the beginning."],
+  ] as const;
+  return (
+    <div class="choices" role="radiogroup" aria-label="Run to resume">
+      {choices.map(([value, { workflowId }, text]) => (
+        <label key={workflowId} class="check">
+          <input
+            type="radio"
+            name="run"
+            checked={isForChild.value === value}
+            onChange={() => (isForChild.value = value)}
+          />
+          <span>
+            <b>{workflowId}</b> {text}
+          </span>
+        </label>
+      ))}
+    </div>
   );
 }

@@ -2,10 +2,10 @@
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { HistoryEventAnswer } from "../../src/server/answers.ts";
-import { errorOfEvent, eventText } from "../../src/view/events.ts";
+import { errorOfEvent } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { navigate } from "../app/address.ts";
-import { configOf } from "../graph/graph-run.ts";
+import { textOfEvent } from "./event-notes.ts";
 import { events, isComplete, run, selectedEvent } from "./open-run.ts";
 
 const ROW = 26;
@@ -74,7 +74,7 @@ function Event({ event, isSelected, startedAt }: EventProps) {
       }}
     >
       <time>+{lengthText(event.time - startedAt)}</time>
-      <span>{eventText(event, configOf(event.key))}</span>
+      <span>{textOfEvent(event)}</span>
     </button>
   );
 }

@@ -14,6 +14,10 @@ const VALUE_BYTES_MAX = 1024;
 /** The timeline of a running run with more events is redrawn only once a second. */
 const QUICK_EVENTS_MAX = 1000;
 
+/** Interval between reads of a run that is at work. Reading a long history costs the node more, so that is done less often. */
+const POLL_MS = 1000;
+const POLL_MS_PER_EVENT = 0.5;
+
 /** The description of the open run; null until it is loaded. */
 export const run = signal<RunAnswer | null>(null);
 /** Its events, in order. */
@@ -57,10 +61,42 @@ export function watchRun(): () => void {
     const { run: workflowId } = address.peek();
     if (workflowId !== null && (more || runs.includes(workflowId))) void refresh();
   });
+  // Heartbeats, streams and the progress of children are not changes of the run.
+  const timer = setInterval(() => {
+    const open = run.peek();
+    if (open === null || document.hidden || isLoading) return;
+    const isDue = now.peek() - open.asOf.time >= open.historyLength * POLL_MS_PER_EVENT;
+    if (isDue && isAtWork(open)) void refresh();
+  }, POLL_MS);
   return () => {
+    clearInterval(timer);
     stop();
     stopListening();
   };
+}
+
+/** Returns true if a step of the run is due, or one of its children is running. */
+export function isAtWork({ pendingOperations, children }: RunAnswer): boolean {
+  const isDue = pendingOperations.some(
+    ({ kind, nextAttemptAt }) => kind === "step" && (nextAttemptAt ?? 0) <= now.peek(),
+  );
+  return isDue || children.some(({ status }) => status === "running");
+}
+
+/** Reads the description of a child and the start of its history. */
+export async function readChild({
+  workflowId,
+  runNumber,
+}: Pick<RunAnswer, "workflowId" | "runNumber">): Promise<
+  RunAnswer & Pick<HistoryAnswer, "events">
+> {
+  const params = { run: runNumber, valueBytesMax: 0 };
+  const described = await read<RunAnswer>(runPath(workflowId), { ...params, shape: true });
+  const page = await read<HistoryAnswer>(runPath(workflowId, "/history"), {
+    ...params,
+    limit: PAGE,
+  });
+  return { ...described, events: page.events };
 }
 
 /** Reads the events of a run from `from` up to `end` with their full values, in responses of bounded size. */
@@ -102,7 +138,11 @@ async function load(ownGeneration: number): Promise<void> {
   const { run: workflowId, number } = address.peek();
   if (workflowId === null) return;
   try {
-    const described = await read<RunAnswer>(runPath(workflowId), { run: number, valueBytesMax: 0 });
+    const described = await read<RunAnswer>(runPath(workflowId), {
+      run: number,
+      valueBytesMax: 0,
+      shape: true,
+    });
     const { runNumber } = described;
     // A new run may have taken over the id.
     let known = run.peek()?.runNumber === runNumber ? events.peek() : [];

@@ -1,10 +1,13 @@
 /** The detail pane of the open run: its status, timeline, variables and history. */
 
 import type { RunAnswer } from "../../src/server/answers.ts";
+import { tokensText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
+import { runningSteps } from "../../src/view/running-steps.ts";
 import { summarizeStatus } from "../../src/view/status.ts";
-import { address, follow, linkTo } from "../app/address.ts";
+import { address, follow, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
+import { mayOperate } from "../app/live.ts";
 import { isGraph } from "../graph/graph-run.ts";
 import { GraphView } from "../graph/graph-view.tsx";
 import { clockText } from "../parts/clock-text.ts";
@@ -13,7 +16,9 @@ import { QueuePosition } from "../queues/queue-position.tsx";
 import { Actions } from "./actions.tsx";
 import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
-import { run, runError } from "./open-run.ts";
+import { events, run, runError } from "./open-run.ts";
+import { ApprovalCard, SignalCard } from "./questions.tsx";
+import { StackView } from "./stack-view.tsx";
 import { TimelineView } from "./timeline-view.tsx";
 import { ValueView } from "./value-view.tsx";
 import { VariablesView } from "./variables-view.tsx";
@@ -50,17 +55,26 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
     <>
       <header class="title">
         <div>
+          <Ancestors run={open} />
           <h1>{open.workflowId}</h1>
           <p>
             {open.workflowName} version {open.workflowVersion}
             {open.runNumber > 1 && `, run ${open.runNumber}`}, started {clockText(open.startedAt)},{" "}
             <Duration run={open} />
+            <Usage />
             <RelatedRuns run={open} />
           </p>
         </div>
         <Actions run={open} />
       </header>
       <StatusBanner run={open} />
+      {open.approvals?.map((approval) => (
+        <ApprovalCard key={approval.id} run={open} approval={approval} />
+      ))}
+      {mayOperate.value &&
+        open.awaitedSignals.map((signal) => (
+          <SignalCard key={`${signal.name} ${rowKey(open)}`} run={open} signal={signal} />
+        ))}
       {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
       <div class="details">
         <VariablesView />
@@ -69,6 +83,31 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
       </div>
     </>
   );
+}
+
+function Ancestors({ run: { ancestors } }: { readonly run: RunAnswer }) {
+  if (ancestors.length === 0) return null;
+  return (
+    <nav class="ancestors" aria-label="Parents">
+      {ancestors.map(({ workflowId, runNumber }) => {
+        const target = { run: workflowId, number: runNumber, at: null };
+        return (
+          <span key={workflowId}>
+            <a href={linkTo(target)} onClick={follow(target)}>
+              {workflowId}
+            </a>
+            {" › "}
+          </span>
+        );
+      })}
+    </nav>
+  );
+}
+
+function Usage() {
+  const calls = events.value.flatMap(({ model }) => model ?? []);
+  if (calls.length === 0) return null;
+  return <span title="Input and output of all model calls"> · {tokensText(calls)}</span>;
 }
 
 /** Links to related runs: forks, the previous run of the id, and the newest one. */
@@ -131,9 +170,12 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
   );
 }
 
-/** The status sentence, with the underlying error below it. */
+/** The status sentence. Below it are the underlying error and its origin, and what the steps are doing. */
 function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
   const { mark, text, cause } = summarizeStatus(open, now.value);
+  const origin = open.failedBecauseOf;
+  // The cards of approval requests ask the same question.
+  if (open.approvals !== undefined && text.startsWith("Asks")) return null;
   return (
     <div class={`status-banner ${mark}`}>
       <StatusIcon mark={mark} />
@@ -144,6 +186,23 @@ function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
         )}
       </p>
       {cause !== null && <code>{cause}</code>}
+      <StackView stack={open.stack} />
+      {origin !== null && (
+        <span class="origin">
+          Caused by{" "}
+          <a href={linkTo(runAddress(origin))} onClick={follow(runAddress(origin))}>
+            {origin.workflowId}
+          </a>{" "}
+          ({origin.workflowName}){!origin.isNewest && ", which has a newer run"}
+        </span>
+      )}
+      {runningSteps(open.pendingOperations, now.value).map((step) => (
+        <div key={step.key} class="running-step">
+          {step.text}
+          {step.heartbeat !== null && <code>{step.heartbeat}</code>}
+          {step.progress !== null && <progress value={step.progress} aria-label="Progress" />}
+        </div>
+      ))}
     </div>
   );
 }

@@ -3,14 +3,21 @@
  * position selects the event. Keyboard users select other events than the last in the history list.
  */
 import { useSignal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { type ComponentChildren, Fragment } from "preact";
+import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import type { ChildAnswer, RunAnswer } from "../../src/server/answers.ts";
 import { type Axis, axisOf } from "../../src/view/axis.ts";
-import type { Timeline, TimelineRow } from "../../src/view/timeline.ts";
+import { operationName, rowName } from "../../src/view/operation-name.ts";
+import { briefOf, summarizeStatus } from "../../src/view/status.ts";
+import { childRow, type Timeline, type TimelineRow, timelineOf } from "../../src/view/timeline.ts";
 import type { VariableRow } from "../../src/view/variables.ts";
-import { navigate } from "../app/address.ts";
+import { follow, linkTo, navigate, runAddress } from "../app/address.ts";
+import { errorText } from "../app/api.ts";
+import { slowNow } from "../app/clock.ts";
+import { StatusIcon } from "../parts/icons.tsx";
 import { barAt, barBox, isDenseRow, pathsOf, ROW_HEIGHT, rowHeight } from "./bars.ts";
-import { selectedEvent, timeline } from "./open-run.ts";
+import { rowKey } from "./feed.ts";
+import { readChild, run, selectedEvent, timeline } from "./open-run.ts";
 import { textWidth } from "./text-width.ts";
 
 /** Number of rows shown before the user requests more. */
@@ -19,6 +26,8 @@ const ROWS_SHOWN = 40;
 const END = 14;
 const FOLD = 54;
 const FOLD_SHARE = 0.09;
+/** Indentation of each level of children, in px. */
+const INDENT = 14;
 const BAND_PADDING = 8;
 /** On an axis narrower than this many px, labels are closer together. */
 const NARROW = 500;
@@ -42,7 +51,8 @@ export function TimelineView() {
     };
   }, [width]);
   const drawn = timeline.value;
-  if (drawn === null) return null;
+  const open = run.value;
+  if (drawn === null || open === null) return null;
   const across = Math.max(60, width.value - END);
   const size = {
     width: across,
@@ -53,7 +63,10 @@ export function TimelineView() {
   const { rows, variables } = drawn;
   const hidden = rows.length + variables.length - 2 * limit.value;
   return (
-    <section class="timeline" aria-label="Timeline">
+    <section
+      class={open.children.length > 0 ? "timeline has-children" : "timeline"}
+      aria-label="Timeline"
+    >
       <div class="head">
         <span class="name">Since start</span>
         <div class="across" ref={ref}>
@@ -65,9 +78,11 @@ export function TimelineView() {
         {variables.slice(0, limit.value).map((variable) => (
           <Variable key={variable.name} variable={variable} axis={axis} end={drawn.to} />
         ))}
-        {rows.slice(0, limit.value).map((row) => (
-          <Work key={row.name} row={row} axis={axis} />
-        ))}
+        <Rows
+          rows={rows.slice(0, limit.value)}
+          of={open}
+          scale={{ axis, end: drawn.to, depth: 0 }}
+        />
         {width.value > 0 && <TimeMarkers axis={axis} timeline={drawn} />}
       </div>
       {Math.max(rows.length, variables.length) > limit.value && (
@@ -202,6 +217,150 @@ function Work({ row, axis }: { readonly row: TimelineRow; readonly axis: Axis })
         />
       )}
     </Row>
+  );
+}
+
+/** The axis that a run shares with the runs below it. */
+interface Scale {
+  readonly axis: Axis;
+  readonly end: number;
+  /** 0 for the open run, 1 for its children. */
+  readonly depth: number;
+}
+
+/** Draws the rows of a run, with each child below the row of its workflow. */
+function Rows({
+  rows,
+  of,
+  scale,
+}: {
+  readonly rows: readonly TimelineRow[];
+  readonly of: RunAnswer;
+  readonly scale: Scale;
+}) {
+  const { axis, depth } = scale;
+  const below = { ...scale, depth: depth + 1 };
+  const hidden = of.childCount - of.children.length;
+  // The server lists the failed children first, which matters only if it omits others.
+  const children =
+    hidden > 0
+      ? of.children
+      : of.children.toSorted((one, other) => one.startedAt - other.startedAt);
+  const childrenByRow = new Map<string | undefined, ChildAnswer[]>();
+  for (const child of children) {
+    const name = rowName(operationName(child.key));
+    const own = rows.some((row) => row.name === name) ? name : undefined;
+    childrenByRow.set(own, [...(childrenByRow.get(own) ?? []), child]);
+  }
+  const childrenOf = (name?: string): ComponentChildren =>
+    childrenByRow
+      .get(name)
+      ?.map((child) => <Child key={rowKey(child)} child={child} scale={below} />);
+  return (
+    <>
+      {rows.map((row) => (
+        <Fragment key={row.name}>
+          {depth === 0 ? (
+            <Work row={row} axis={axis} />
+          ) : (
+            !childrenByRow.has(row.name) && (
+              <IndentedRow row={row} scale={below}>
+                <span title={row.name}>{row.name}</span>
+              </IndentedRow>
+            )
+          )}
+          {childrenOf(row.name)}
+        </Fragment>
+      ))}
+      {childrenOf()}
+      {hidden > 0 && (
+        <p class="hint">
+          {hidden.toLocaleString("en")} more children of {of.workflowId} are not shown.
+        </p>
+      )}
+    </>
+  );
+}
+
+function IndentedRow({
+  row,
+  scale,
+  children,
+}: {
+  readonly row: TimelineRow;
+  readonly scale: Scale;
+  readonly children: ComponentChildren;
+}) {
+  return (
+    <div class="line indented">
+      <span class="name" style={{ paddingLeft: `${(scale.depth - 1) * INDENT}px` }}>
+        {children}
+      </span>
+      <svg class="across" height={rowHeight(row)} aria-hidden="true">
+        {Object.entries(pathsOf(row, scale.axis))
+          .sort(([look]) => (look === "wait" ? -1 : 1))
+          .map(([look, path]) => (
+            <path key={look} class={look} d={path} />
+          ))}
+      </svg>
+    </div>
+  );
+}
+
+/** The row of a child. It links to the child, and expands to the child's own rows. */
+function Child({ child, scale }: { readonly child: ChildAnswer; readonly scale: Scale }) {
+  const isExpanded = useSignal(false);
+  const status = summarizeStatus(child, scale.end);
+  const target = runAddress(child);
+  return (
+    <>
+      <IndentedRow row={childRow(child, scale.end)} scale={scale}>
+        <button
+          type="button"
+          aria-label={`Steps of ${child.workflowId}`}
+          aria-expanded={isExpanded}
+          onClick={() => (isExpanded.value = !isExpanded.value)}
+        />
+        <StatusIcon mark={status.mark} />
+        <a
+          href={linkTo(target)}
+          onClick={follow(target)}
+          title={`${child.workflowId}: ${briefOf(status)}`}
+        >
+          {child.workflowId}
+        </a>
+      </IndentedRow>
+      {isExpanded.value && <ChildRows child={child} scale={scale} />}
+    </>
+  );
+}
+
+function ChildRows({ child, scale }: { readonly child: ChildAnswer; readonly scale: Scale }) {
+  const loaded = useSignal<Awaited<ReturnType<typeof readChild>> | string>("Loading…");
+  const { workflowId, runNumber, historyLength, status } = child;
+  // The children of a running child change without an event of its own.
+  const version = status === "running" ? slowNow.value : historyLength;
+  useEffect(() => {
+    let isCurrent = true;
+    const show = (answer: typeof loaded.value): void => {
+      if (isCurrent || typeof loaded.peek() === "string") loaded.value = answer;
+    };
+    readChild({ workflowId, runNumber }).then(show, (error: unknown) => show(errorText(error)));
+    return () => {
+      isCurrent = false;
+    };
+  }, [workflowId, runNumber, version, loaded]);
+  const own = loaded.value;
+  if (typeof own === "string") return <p class="hint">{own}</p>;
+  const { rows } = timelineOf(own, scale.end);
+  return (
+    <>
+      <Rows rows={rows.slice(0, ROWS_SHOWN)} of={own} scale={scale} />
+      {rows.length === 0 && <p class="hint">No steps.</p>}
+      {(own.events.length < own.historyLength || rows.length > ROWS_SHOWN) && (
+        <p class="hint">Open {workflowId} to see all of its steps.</p>
+      )}
+    </>
   );
 }
 

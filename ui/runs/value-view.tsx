@@ -1,13 +1,22 @@
 /** Shows the value of the selected event. With no selection, shows the run's result or error, or otherwise its input. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
-import type { HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
-import { errorOfEvent, eventText } from "../../src/view/events.ts";
-import { errorText } from "../app/api.ts";
+import type {
+  HistoryAnswer,
+  HistoryEventAnswer,
+  RunAnswer,
+  StackFrame,
+} from "../../src/server/answers.ts";
+import { errorOfEvent } from "../../src/view/events.ts";
+import { errorText, read, runPath } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { prettyText } from "../parts/pretty-text.ts";
+import { textOfEvent } from "./event-notes.ts";
+import { rowKey } from "./feed.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
 import { events, readFullEvents, run, selectedEvent } from "./open-run.ts";
+import { StackView } from "./stack-view.tsx";
+import { StreamView } from "./stream-view.tsx";
 
 /** Number of characters shown before the user requests all. */
 const CHARACTERS_SHOWN = 20_000;
@@ -23,13 +32,38 @@ export function ValueView() {
   if (open === null || event === undefined) return <section class="value" />;
   return (
     <section class="value" aria-labelledby="value">
+      <StreamView key={rowKey(open)} of={open} />
       <header>
         <h2 id="value">{titleOf(event)}</h2>
         {selectedEvent.value !== null && <ForkHere event={selectedEvent.value} />}
       </header>
       <Value key={`${event.index} ${open.runNumber} ${open.workflowId}`} of={open} event={event} />
+      {event.hasFailed && event === selectedEvent.value && (
+        <EventStack key={`stack ${event.index} ${rowKey(open)}`} of={open} index={event.index} />
+      )}
     </section>
   );
+}
+
+/** Loads and shows the stack of a failure. */
+function EventStack({
+  of: { workflowId, runNumber },
+  index,
+}: {
+  readonly of: RunAnswer;
+  readonly index: number;
+}) {
+  const stack = useSignal<readonly StackFrame[]>([]);
+  useEffect(() => {
+    const params = { run: runNumber, from: index, limit: 1, stacks: true };
+    read<HistoryAnswer>(runPath(workflowId, "/history"), params).then(
+      (answer) => (stack.value = answer.events[0]?.stack ?? []),
+      () => {
+        // The error is shown without its stack.
+      },
+    );
+  }, [workflowId, runNumber, index, stack]);
+  return <StackView stack={stack.value} />;
 }
 
 /** Shows a value, or its start. A preview is loaded in full if the value is short, or on request. */
@@ -114,7 +148,7 @@ function ForkHere({ event }: { readonly event: HistoryEventAnswer }) {
 
 function titleOf(event: HistoryEventAnswer): string {
   if (event.type === "RunStart") return "Input";
-  return ENDS[event.type] ?? eventText(event);
+  return ENDS[event.type] ?? textOfEvent(event);
 }
 
 function textOf(event: HistoryEventAnswer): string {
