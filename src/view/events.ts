@@ -15,7 +15,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   RunContinueAsNew: "Continued as new",
 };
 
-/** Describes an event. `config` follows the name: the configuration of a graph node, the id of a child or the input of a tool. */
+/** Describes an event. `config` is the configuration of a graph node, the input of a tool, or the id of a child. */
 export function eventText(event: ShownEvent, config = ""): string {
   const { type, key, value } = event;
   if (type === "Signal") return `signal ${key ?? ""}`;
@@ -31,7 +31,7 @@ export function eventText(event: ShownEvent, config = ""): string {
   if (type === "TimerFired") return timerText(operation, name);
   if (type === "UpdateCompleted")
     return `update ${name} ${event.hasFailed ? "failed" : "completed"}`;
-  if (operation.kind === "child") return `child ${name} ${childText(event)}`;
+  if (operation.kind === "child") return `${config || `child ${name}`} ${childText(event)}`;
   if (type !== "Checkpoint") return `${plain} ${name}`;
   if (operation.kind === "var" && event.preview !== undefined) {
     return `${name} = ${event.preview.text.slice(0, VALUE_CHARACTERS_MAX)}…`;
@@ -49,9 +49,10 @@ export function tokensText(calls: readonly NonNullable<ShownEvent["model"]>[]): 
   return `${sum("inputTokens")} + ${sum("outputTokens")} tokens`;
 }
 
-function childText({ type, hasFailed }: ShownEvent): string {
-  if (type === "ChildEnded") return hasFailed ? "did not complete" : "completed";
-  return hasFailed ? "did not start" : "started";
+function childText(event: ShownEvent): string {
+  if (event.type !== "ChildEnded") return event.hasFailed ? "did not start" : "started";
+  if (!event.hasFailed) return "completed";
+  return errorOfEvent(event) === null ? "did not complete" : "failed";
 }
 
 function attemptText(value: unknown): string {

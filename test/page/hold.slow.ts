@@ -27,6 +27,11 @@ test("the banner releases a held cluster, for an administrator only", async () =
   const banner = page.getByRole("region", { name: "Held cluster" });
   await banner.getByText("until it is released by an administrator").waitFor();
   expect(await banner.getByRole("button").count()).toBe(0);
+  await page
+    .locator(".status-banner")
+    .getByText(/^Held: \w+ will start when the cluster is released$/)
+    .waitFor();
+  expect(await page.locator(".timeline path.work").count()).toBe(0);
   expect((await served.post("/cluster/release")).status).toBe(403);
 
   role = "admin";

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { defineWorkflow } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { serve } from "../../src/server/index.ts";
 import { fullTest, IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -86,12 +86,12 @@ task(
     prepare: (round) => start("pay_supplier", `payment-${round}`, "waits for batch 14 of the bank"),
   },
   async ({ page, round }) => {
+    onTestFinished(() => shop.runtime.getRun(`payment-${round}`).terminate());
     await page.getByText(/bank_transfer has run for .+ on amber/).waitFor();
     await page.getByText('stage "waits for batch 14 of the bank", done 14, total 20').waitFor();
     expect(await page.getByRole("progressbar", { name: "Progress" }).getAttribute("value")).toBe(
       "0.7",
     );
-    await shop.runtime.getRun(`payment-${round}`).terminate();
   },
 );
 

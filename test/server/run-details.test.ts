@@ -45,6 +45,9 @@ const vote = defineWorkflow(
     await Promise.all([ctx.waitForSignal("vote"), ctx.waitForSignal("at")]);
   },
 );
+const retried = defineWorkflow({ name: "retried", version: 1 }, async (ctx) =>
+  ctx.step("call", () => Promise.reject(new Error("down")), { retry: { initialInterval: "1m" } }),
+);
 const labelled = defineWorkflow({ name: "labelled", version: 1 }, async (ctx) =>
   ctx.step("render", () => 1, { runOn: { label: "gpu" } }),
 );
@@ -52,7 +55,15 @@ const labelled = defineWorkflow({ name: "labelled", version: 1 }, async (ctx) =>
 let served: Served;
 let hidden: Awaited<ReturnType<typeof serve>>;
 beforeAll(async () => {
-  const workflows = [...busyShopWorkflows(1), ...officeWorkflows, member, group, vote, labelled];
+  const workflows = [
+    ...busyShopWorkflows(1),
+    ...officeWorkflows,
+    member,
+    group,
+    vote,
+    retried,
+    labelled,
+  ];
   served = await openServed(workflows, { editor: "vscode" });
   hidden = await serve(served.runtime, { port: 0, values: "hidden", auth: { anonymous: "read" } });
 });
@@ -101,10 +112,10 @@ test("a failure has the stack of its root cause, with the user's line first", as
 });
 
 test("a step that is retried has the stack of its last failure", async () => {
-  await start("process_order", "stuck", { orderId: "stuck", items: [], mood: "stuck" });
+  await start("retried", "stuck");
   await expect
     .poll(async () => (await describeRun("stuck")).stack[0]?.file, EVENTUALLY)
-    .toBe("test/page/shop.ts");
+    .toBe("test/server/run-details.test.ts");
 });
 
 test("frames are taken from the innermost error that passed through the user's code, never from its message", () => {

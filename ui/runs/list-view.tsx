@@ -7,6 +7,7 @@ import { address, follow, isOpen, linkTo, type Show } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
 import { rowKey } from "./feed.ts";
 import { EmptyState, Filters } from "./filters.tsx";
+import { OpenApprovals } from "./questions.tsx";
 import { RunLink } from "./run-link.tsx";
 import {
   heldRuns,
@@ -36,6 +37,7 @@ export function RunList() {
     <section class="list" aria-label="Runs">
       <h1 class="visually-hidden">Runs</h1>
       <Filters />
+      {address.value.q === "" && <OpenApprovals />}
       {listError.value === null ? (
         <Lines />
       ) : (

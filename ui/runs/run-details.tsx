@@ -1,208 +1,22 @@
-/** The detail pane of the open run: its status, timeline, variables and history. */
+/** The detail pane. Its content is loaded when a run is opened, so that the list appears first. */
+import { address, follow, linkTo } from "../app/address.ts";
+import { lazy } from "../parts/lazy.tsx";
 
-import type { RunAnswer } from "../../src/server/answers.ts";
-import { tokensText } from "../../src/view/events.ts";
-import { lengthText } from "../../src/view/format.ts";
-import { runningSteps } from "../../src/view/running-steps.ts";
-import { summarizeStatus } from "../../src/view/status.ts";
-import { address, follow, linkTo, runAddress } from "../app/address.ts";
-import { now } from "../app/clock.ts";
-import { mayOperate } from "../app/live.ts";
-import { isGraph } from "../graph/graph-run.ts";
-import { GraphView } from "../graph/graph-view.tsx";
-import { clockText } from "../parts/clock-text.ts";
-import { Loading, StatusIcon } from "../parts/icons.tsx";
-import { QueuePosition } from "../queues/queue-position.tsx";
-import { Actions } from "./actions.tsx";
-import { rowKey } from "./feed.ts";
-import { HistoryView } from "./history-view.tsx";
-import { events, run, runError } from "./open-run.ts";
-import { ApprovalCard, SignalCard } from "./questions.tsx";
-import { StackView } from "./stack-view.tsx";
-import { TimelineView } from "./timeline-view.tsx";
-import { ValueView } from "./value-view.tsx";
-import { VariablesView } from "./variables-view.tsx";
+const RunView = lazy(async () => (await import("./run-view.tsx")).RunView);
 
 /** Shows the run that the address names. */
 export function RunDetails() {
   const all = { run: null, number: null, at: null };
-  const open = run.value;
   return (
     <section class="sheet" aria-label="Run">
       <a class="back" href={linkTo(all)} onClick={follow(all)}>
         All runs
       </a>
-      {open === null ? <NoRun /> : <Run run={open} />}
+      {address.value.run === null ? (
+        <p class="hint">Select a run to see its timeline and history.</p>
+      ) : (
+        <RunView />
+      )}
     </section>
-  );
-}
-
-function NoRun() {
-  if (address.value.run === null)
-    return <p class="hint">Select a run to see its timeline and history.</p>;
-  return runError.value === null ? (
-    <Loading />
-  ) : (
-    <>
-      <h1>{address.value.run}</h1>
-      <p class="hint">{runError}</p>
-    </>
-  );
-}
-
-function Run({ run: open }: { readonly run: RunAnswer }) {
-  return (
-    <>
-      <header class="title">
-        <div>
-          <Ancestors run={open} />
-          <h1>{open.workflowId}</h1>
-          <p>
-            {open.workflowName} version {open.workflowVersion}
-            {open.runNumber > 1 && `, run ${open.runNumber}`}, started {clockText(open.startedAt)},{" "}
-            <Duration run={open} />
-            <Usage />
-            <RelatedRuns run={open} />
-          </p>
-        </div>
-        <Actions run={open} />
-      </header>
-      <StatusBanner run={open} />
-      {open.approvals?.map((approval) => (
-        <ApprovalCard key={approval.id} run={open} approval={approval} />
-      ))}
-      {mayOperate.value &&
-        open.awaitedSignals.map((signal) => (
-          <SignalCard key={`${signal.name} ${rowKey(open)}`} run={open} signal={signal} />
-        ))}
-      {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
-      <div class="details">
-        <VariablesView />
-        <HistoryView />
-        <ValueView />
-      </div>
-    </>
-  );
-}
-
-function Ancestors({ run: { ancestors } }: { readonly run: RunAnswer }) {
-  if (ancestors.length === 0) return null;
-  return (
-    <nav class="ancestors" aria-label="Parents">
-      {ancestors.map(({ workflowId, runNumber }) => {
-        const target = { run: workflowId, number: runNumber, at: null };
-        return (
-          <span key={workflowId}>
-            <a href={linkTo(target)} onClick={follow(target)}>
-              {workflowId}
-            </a>
-            {" › "}
-          </span>
-        );
-      })}
-    </nav>
-  );
-}
-
-function Usage() {
-  const calls = events.value.flatMap(({ model }) => model ?? []);
-  if (calls.length === 0) return null;
-  return <span title="Input and output of all model calls"> · {tokensText(calls)}</span>;
-}
-
-/** Links to related runs: forks, the previous run of the id, and the newest one. */
-function RelatedRuns({ run }: { readonly run: RunAnswer }) {
-  const { workflowId, runNumber, forkedFrom, forkedTo } = run;
-  const before = { run: workflowId, number: runNumber - 1, at: null };
-  const newest = { run: workflowId, number: null, at: null };
-  return (
-    <>
-      {forkedFrom !== null && <Fork text="forked from" {...forkedFrom} />}
-      {forkedTo !== null && <Fork text="forked to" {...forkedTo} />}
-      {runNumber > 1 && (
-        <>
-          {" · "}
-          <a href={linkTo(before)} onClick={follow(before)}>
-            previous run
-          </a>
-        </>
-      )}
-      {address.value.number !== null && (
-        <>
-          {" · "}
-          <a href={linkTo(newest)} onClick={follow(newest)}>
-            newest run
-          </a>
-        </>
-      )}
-    </>
-  );
-}
-
-interface ForkProps {
-  readonly text: string;
-  readonly workflowId: string;
-  readonly runNumber: number;
-}
-
-function Fork({ text, workflowId, runNumber }: ForkProps) {
-  const target = { run: workflowId, number: runNumber, at: null };
-  return (
-    <>
-      {` · ${text} `}
-      <a href={linkTo(target)} onClick={follow(target)}>
-        {workflowId} run {runNumber}
-      </a>
-    </>
-  );
-}
-
-function Duration({ run: open }: { readonly run: RunAnswer }) {
-  const { closedAt, startedAt, waitMs, executionMs } = open;
-  const durationMs = (closedAt ?? now.value) - startedAt;
-  const isWaiting = open.pendingOperations.some(({ key }) => key === "$start");
-  const executed = lengthText(closedAt === null ? Math.max(0, durationMs - waitMs) : executionMs);
-  return (
-    <>
-      for {lengthText(durationMs)}
-      {waitMs > 0 && !isWaiting && ` (wait ${lengthText(waitMs)}, execution ${executed})`}
-    </>
-  );
-}
-
-/** The status sentence. Below it are the underlying error and its origin, and what the steps are doing. */
-function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
-  const { mark, text, cause } = summarizeStatus(open, now.value);
-  const origin = open.failedBecauseOf;
-  // The cards of approval requests ask the same question.
-  if (open.approvals !== undefined && text.startsWith("Asks")) return null;
-  return (
-    <div class={`status-banner ${mark}`}>
-      <StatusIcon mark={mark} />
-      <p>
-        {text}
-        {open.waitingFor === "queue" && open.queue !== null && (
-          <QueuePosition key={rowKey(open)} workflowId={open.workflowId} queue={open.queue} />
-        )}
-      </p>
-      {cause !== null && <code>{cause}</code>}
-      <StackView stack={open.stack} />
-      {origin !== null && (
-        <span class="origin">
-          Caused by{" "}
-          <a href={linkTo(runAddress(origin))} onClick={follow(runAddress(origin))}>
-            {origin.workflowId}
-          </a>{" "}
-          ({origin.workflowName}){!origin.isNewest && ", which has a newer run"}
-        </span>
-      )}
-      {runningSteps(open.pendingOperations, now.value).map((step) => (
-        <div key={step.key} class="running-step">
-          {step.text}
-          {step.heartbeat !== null && <code>{step.heartbeat}</code>}
-          {step.progress !== null && <progress value={step.progress} aria-label="Progress" />}
-        </div>
-      ))}
-    </div>
   );
 }

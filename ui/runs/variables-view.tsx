@@ -13,9 +13,12 @@ export function VariablesView() {
   const startedAt = run.value?.startedAt ?? 0;
   const rows = (timeline.value?.variables ?? []).flatMap((variable) => {
     const band = bandAt(variable, moment?.index ?? Number.POSITIVE_INFINITY);
-    if (band === undefined) return [];
+    // The cards above show the pending approval requests.
+    const isOnCards = variable.name === "approvals" && moment === null && run.value?.approvals;
+    if (band === undefined || isOnCards) return [];
     return [{ name: variable.name, value: band.value, event: events.value[band.index] }];
   });
+  const emptyText = run.value?.approvals ? "Only the requests above." : "No variables.";
   return (
     <section class="variables" aria-labelledby="variables">
       <header>
@@ -32,7 +35,7 @@ export function VariablesView() {
           </button>
         )}
       </header>
-      {rows.length === 0 && <p class="empty">{moment === null ? "No variables." : "None yet."}</p>}
+      {rows.length === 0 && <p class="empty">{moment === null ? emptyText : "None yet."}</p>}
       <Values rows={rows} />
       <ValueSection title="Attributes" values={run.value?.attributes} isSearchable />
       <ValueSection title="Memo" values={run.value?.memo} />
