@@ -3,6 +3,7 @@
  * no call of the model is paid for twice.
  *
  *   npx tsx examples/20-agent.ts
+ *   npx tsx examples/20-agent.ts --ask    waits until you approve or deny in the dashboard
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -11,6 +12,7 @@ import { generateText, isStepCount, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { type Approval, durable, type OpenApproval, type ToolStep } from "raftwork/ai";
+import { serve } from "raftwork/server";
 import { z } from "zod";
 
 /** The mock model's responses: it searches, buys the report, and answers. */
@@ -92,8 +94,13 @@ console.log(`asked: may I call ${toolName} with ${JSON.stringify(input)}?`);
 await runtime.close();
 
 runtime = await open();
-console.log("the next process approves");
-await runtime.getRun("tea").signal("approval", { id, approved: true } satisfies Approval);
+if (process.argv.includes("--ask")) {
+  const { url } = await serve(runtime);
+  console.log(`Decide at ${url}, and watch with: npx raftwork describe tea --watch --url ${url}`);
+} else {
+  console.log("the next process approves");
+  await runtime.getRun("tea").signal("approval", { id, approved: true } satisfies Approval);
+}
 console.log(await runtime.getRun(research, "tea").waitForCompletion());
 await runtime.close();
 await rm(dataDir, { recursive: true, force: true });

@@ -56,3 +56,14 @@ test("a narrow terminal gets a drawing that fits", () => {
   `);
   expect(Math.max(...lines.split("\n").map((line) => line.length))).toBeLessThanOrEqual(44);
 });
+
+test("a number that changes often is drawn as a curve", () => {
+  const counts = Array.from({ length: 300 }, (_, index) => {
+    return { index, time: index * 10, type: "Checkpoint", key: `var:done#${index}`, value: index };
+  });
+  const stdout = { isTTY: true, columns: 34, getColorDepth: () => 1 } as NodeJS.Process["stdout"];
+  const timeline = timelineOf({ ...run, events: counts, pendingOperations: [] }, 3000);
+  expect(timelineLines(timeline, new Screen({ stdout })).at(-1)).toMatch(
+    /^done {2}▁+▂+▃+▄+▅+▆+▇+█+$/,
+  );
+});

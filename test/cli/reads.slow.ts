@@ -1,8 +1,10 @@
 // Goal: commands print a node's data as columns, JSON and ids, with the documented exit codes. Method: the built command against a real
 // node with a server; transcripts in testdata/, which UPDATE=1 regenerates.
+import { once } from "node:events";
 import { defineWorkflow, signal } from "raftwork";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openServed, type Served } from "../server/support/served.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { replay, Shell } from "./support/transcripts.ts";
 
 const order = defineWorkflow(
@@ -19,10 +21,18 @@ const order = defineWorkflow(
   },
 );
 
+const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
+  await ctx.runChild(order, "fails", { workflowId: "child\u001b[2J" }).catch(() => {});
+  await ctx.step("transfer", async ({ heartbeat, abortSignal }) => {
+    heartbeat({ "stage\u001b[2J": "waits \u009b2J" });
+    await once(abortSignal, "abort");
+  });
+});
+
 let served: Served;
 let shell: Shell;
 beforeAll(async () => {
-  served = await openServed([order]);
+  served = await openServed([order, parent]);
   const { runtime } = served;
   // Text that could be interpreted as markup, a formula, or a right-to-left override.
   const nasty = '<img onerror=x> =1+1 "\u202eabc" ../';
@@ -54,3 +64,17 @@ test.each(["list", "count", "describe", "history", "result", "cluster"])(
     expect(actual).toBe(expected);
   },
 );
+
+test("raftwork describe shows the running step and the children, without their terminal escapes", async () => {
+  const run = await served.runtime.startWorkflow(parent, undefined, { workflowId: "parent" });
+  onTestFinished(() => run.terminate());
+  let text = "";
+  const described = async (): Promise<string> =>
+    (text = await shell.run("raftwork describe parent"));
+  await expect
+    .poll(described, { ...EVENTUALLY, interval: 1000 })
+    .toMatch(/transfer has run for .+ on /);
+  expect(text).toContain(': stage\\u001b[2J "waits \\u009b2J"');
+  expect(text).toMatch(/^child\\u001b\[2J +1 +No\\u001b\[31m luck$/im);
+  expect(text).not.toMatch(/[^\P{Cc}\n]/u);
+});

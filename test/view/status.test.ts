@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { eventText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
+import { runningSteps } from "../../src/view/running-steps.ts";
 import { briefOf, type StatusInput, summarizeStatus } from "../../src/view/status.ts";
 
 const run: StatusInput = {
@@ -27,6 +28,14 @@ function waitsFor(...operations: readonly { key: string; kind: string; nextAttem
 describe("run status", () => {
   test.each([
     ["works: Running", {}],
+    [
+      "waits: Held: charge will start when the cluster is released",
+      { ...waitsFor({ key: "step:charge#0", kind: "step" }), isHeld: true as const },
+    ],
+    [
+      "waits: Asks: may it call buy? And 1 more",
+      { approvals: [{ toolName: "buy" }, { toolName: "sell" }] },
+    ],
     ["works: Running charge", waitsFor({ key: "step:charge#0", kind: "step" })],
     [
       "works: Running load, 2 in parallel",
@@ -133,6 +142,25 @@ test("events have readable descriptions", () => {
     "sleep ended",
     "Run timeout expired",
     "signal delivered",
-    "Child ended invoice",
+    "child invoice completed",
+  ]);
+});
+
+test("running steps are described after a second, the longest first", () => {
+  const step = { ...operation, kind: "step", nodeId: "cedar" };
+  const beating = { lastHeartbeatAt: 716_000, lastHeartbeat: { stage: "sending", percent: 25 } };
+  const steps = [
+    { ...step, key: "step:new#0", startedAt: 719_500 },
+    { ...step, key: "step:waiting#0", startedAt: null },
+    { ...step, key: "step:check#0", startedAt: 715_000, usualMs: 4000 },
+    { ...step, ...beating, key: "step:transfer#0", startedAt: 0, usualMs: 80_000 },
+  ];
+  expect(runningSteps(steps, 720_000)).toMatchObject([
+    {
+      text: "transfer has run for 12 min on cedar, 9 times as long as usual",
+      heartbeat: 'Heartbeat 4 s ago: stage "sending", percent 25',
+      progress: 0.25,
+    },
+    { text: "check has run for 5 s on cedar", heartbeat: null, progress: null },
   ]);
 });

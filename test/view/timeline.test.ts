@@ -188,3 +188,10 @@ test("a variable has the value that it had right after any event", () => {
   const values = [0, 1, 2, 3, 4].map((index) => status && bandAt(status, index)?.value);
   expect(values).toEqual([undefined, "received", "received", "packed", "packed"]);
 });
+
+test("the work of a child is not idle time of its parent, but its waits are", () => {
+  const shape = [{ startedAt: 1000, endedAt: 7000, hasFailed: false }];
+  const children = [{ startedAt: 0, closedAt: 90_000, pendingOperations: [], shape }];
+  const source = { startedAt: 0, closedAt: 90_000, events: history(), pendingOperations: [] };
+  expect(timelineOf({ ...source, children }, 90_000).busy).toEqual([{ from: 1000, to: 7000 }]);
+});
