@@ -84,6 +84,7 @@ export class Children {
     for (const child of failing.concat(open, ended).slice(0, CHILDREN_MAX)) {
       const row = rowOf(this.#node, await this.#find(run, child));
       if (row !== null) children.push({ ...row, key: child.key });
+      await this.#node.pause();
     }
     return { children, childCount: this.#children.size };
   }

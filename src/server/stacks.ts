@@ -38,8 +38,8 @@ export function stackOf(failure: Failure | null, editor: CheckedOptions["editor"
 function frameOf(text: string, editor: CheckedOptions["editor"]): StackFrame | null {
   const found = CALL.exec(text);
   if (found === null) return null;
-  // The engine calls the function of a step as the method `fn` of an object.
-  const name = (found[1] ?? "").replace(/^Object\.(fn$)?| \[as \w+\]$/g, "");
+  // The engine calls the function of a step as the method `fn` of an object, and V8 names an anonymous one after the call of `step`.
+  const name = (found[1] ?? "").replace(/^.*\.step\..*|^Object\.(fn$)?| \[as \w+\]$/g, "");
   const [location = "", line, column] = found.slice(found[2] === undefined ? 5 : 2);
   const path = pathOf(location);
   const url = isAbsolute(path) && !/^[\\/]{2}/.test(path) ? pathToFileURL(path) : null;

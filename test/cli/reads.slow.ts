@@ -22,7 +22,7 @@ const order = defineWorkflow(
 );
 
 const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
-  await ctx.runChild(order, "fails", { workflowId: "child\u001b[2J" }).catch(() => {});
+  await ctx.runChild(order, "fails", { workflowId: "child\u202e" }).catch(() => {});
   await ctx.step("transfer", async ({ heartbeat, abortSignal }) => {
     heartbeat({ "stage\u001b[2J": "waits \u009b2J" });
     await once(abortSignal, "abort");
@@ -75,6 +75,6 @@ test("raftwork describe shows the running step and the children, without their t
     .poll(described, { ...EVENTUALLY, interval: 1000 })
     .toMatch(/transfer has run for .+ on /);
   expect(text).toContain(': stage\\u001b[2J "waits \\u009b2J"');
-  expect(text).toMatch(/^child\\u001b\[2J +1 +No\\u001b\[31m luck$/im);
+  expect(text).toMatch(/^child\\u202e +1 +No\\u001b\[31m luck$/im);
   expect(text).not.toMatch(/[^\P{Cc}\n]/u);
 });
