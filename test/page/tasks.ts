@@ -64,11 +64,11 @@ export interface User {
   /** Numbers the attempts at a task, from 0, for tasks that use up their runs. */
   readonly round: number;
   /** Counts as one click. By keyboard: Tab until the target has the focus, then Enter or `key`. */
-  click(target: Locator, key?: string): Promise<void>;
+  readonly click: (target: Locator, key?: string) => Promise<void>;
   /** Moves to a field and pastes a text. Not counted. */
-  paste(target: Locator, text: string): Promise<void>;
+  readonly paste: (target: Locator, text: string) => Promise<void>;
   /** Runs axe-core now, for a state that is gone at the end of the task. */
-  checkAccess(): Promise<void>;
+  readonly checkAccess: () => Promise<void>;
 }
 
 interface Task {
