@@ -2,7 +2,7 @@
  * Encodes and decodes checkpoints with a value. Not generated, because this runs for every step on every node; a test compares it with the
  * generated code.
  */
-import { latin1Of, Piece } from "../util/slab.ts";
+import { BRIEF, latin1Of, utf8Length } from "../util/slab.ts";
 import type { Checkpoint, RunRef } from "./command.ts";
 import { ID_BYTES } from "./limits.ts";
 import { varintSize } from "./varint.ts";
@@ -25,15 +25,14 @@ const TAG_TOOK_MS = 0x30;
 /** Encodes the command. */
 export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
   const { workflowId, runId, key, payload, tookMs = 0 } = checkpoint;
-  const idBytes = Buffer.byteLength(workflowId);
-  const keyBytes = Buffer.byteLength(key);
-  const own =
-    fieldSize(idBytes) +
-    fieldSize(runId.length) +
-    fieldSize(keyBytes) +
-    fieldSize(payload.length) +
-    (tookMs === 0 ? 0 : 1 + varintSize(tookMs));
-  const piece = new Piece(fieldSize(own));
+  const idBytes = utf8Length(workflowId);
+  const keyBytes = utf8Length(key);
+  // Each of the four fields has a tag and a length, which nearly always takes one byte.
+  let own = 8 + idBytes + runId.length + keyBytes + payload.length;
+  if (idBytes >= 0x80 || keyBytes >= 0x80) own += varintSize(idBytes) + varintSize(keyBytes) - 2;
+  if (payload.length >= 0x80) own += varintSize(payload.length) - 1;
+  if (tookMs !== 0) own += 1 + varintSize(tookMs);
+  const piece = BRIEF.start(1 + varintSize(own) + own);
   piece.field(TAG_CHECKPOINT, own);
   piece.field(TAG_WORKFLOW_ID, idBytes);
   piece.text(workflowId, idBytes);
@@ -126,8 +125,4 @@ export function readAscii(cursor: Cursor, tag: number): string | null {
   for (let at = begin; at < end; at += 1) if ((bytes[at] ?? 0) >= 0x80) return null;
   cursor.at = end;
   return latin1Of(bytes, begin, end);
-}
-
-function fieldSize(bytes: number): number {
-  return 1 + (bytes < 0x80 ? 1 : varintSize(bytes)) + bytes;
 }

@@ -4,7 +4,7 @@
  *
  * There is one writer: encoding is synchronous and calls no other code.
  */
-import { Piece, type Slabs } from "../util/slab.ts";
+import { BRIEF, type SlabWriter } from "../util/slab.ts";
 import { varintSize, writeVarint } from "./varint.ts";
 
 const SCRATCH_BYTES = 4096;
@@ -127,10 +127,10 @@ class MessageWriter {
   }
 
   /** Returns a copy of the message. */
-  finish(slabs?: Slabs): Uint8Array {
+  finish(slabs: SlabWriter): Uint8Array {
     const size = this.#at;
     const buffer = this.#buffer;
-    const piece = new Piece(size, slabs);
+    const piece = slabs.start(size);
     if (size > LOOP_BYTES_MAX) piece.bytes(buffer.subarray(0, size));
     else {
       for (let at = 0; at < size; at += 1) piece.buffer[piece.at + at] = buffer[at] ?? 0;
@@ -154,7 +154,7 @@ const writer = new MessageWriter();
 export function encodeMessage<Wire>(
   message: { encode(wire: Wire, writer?: never): unknown },
   wire: NoInfer<Wire>,
-  slabs?: Slabs,
+  slabs: SlabWriter = BRIEF,
 ): Uint8Array {
   writer.reset();
   message.encode(wire, writer as never);

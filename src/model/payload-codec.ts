@@ -16,7 +16,7 @@ import {
   PackageIncompleteError,
   PayloadTooLargeError,
 } from "../errors/index.ts";
-import { Piece } from "../util/slab.ts";
+import { BRIEF, utf8Length } from "../util/slab.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
 import { bytesOfText, exactCopy, isErrorParts, WrittenBytes } from "./payload-copy.ts";
 import { NOT_PLAIN, type PayloadOptions, plainCopy } from "./payload-walk.ts";
@@ -173,11 +173,11 @@ function checkAnnotations(tree: unknown): void {
 
 function toBytes(format: number, text: string, options: PayloadOptions): Uint8Array {
   const { limitBytes } = options;
-  const size = 1 + Buffer.byteLength(text);
+  const size = 1 + utf8Length(text);
   if (size > limitBytes) {
     throw new PayloadTooLargeError({ field: options.field, limitBytes, actualBytes: size });
   }
-  const piece = new Piece(size);
+  const piece = BRIEF.start(size);
   piece.byte(format);
   piece.text(text, size - 1);
   return piece.finish();

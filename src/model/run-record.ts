@@ -5,7 +5,7 @@
  * Decoding validates everything once.
  */
 import { raftwork } from "../gen/raftwork.js";
-import { Piece, UNTIL_SAVED } from "../util/slab.ts";
+import { BRIEF, UNTIL_SAVED } from "../util/slab.ts";
 import {
   type ChildPolicy,
   type Command,
@@ -374,7 +374,7 @@ export function encodeHistoryRecord({
 }: HistoryRecord): Uint8Array {
   const head = 2 + varintSize(machineTime) + varintSize(command.length);
   const size = head + command.length + TAIL_BYTES;
-  const piece = new Piece(size);
+  const piece = BRIEF.start(size);
   piece.field(TAG_MACHINE_TIME, machineTime);
   piece.field(TAG_COMMAND, command.length);
   piece.bytes(command);
@@ -454,7 +454,7 @@ export function decodeRunEvent(
 export function packHistory(records: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (const { length } of records) size += 1 + varintSize(length) + length;
-  const piece = new Piece(size, UNTIL_SAVED);
+  const piece = UNTIL_SAVED.start(size);
   for (const record of records) {
     piece.field(TAG_PACKED, record.length);
     piece.bytes(record);

@@ -487,28 +487,24 @@ interface LeadershipChange {
  */
 class Leadership {
   #soft: SoftState = { leader: 0, role: "follower" };
-  #term = 0;
-
   /** The term in which this peer leads, as reported to the sink; 0 if it does not lead. */
-  get term(): number {
-    return this.#term;
-  }
+  term = 0;
 
   /** Processes a Ready in `term`, and returns the change of leadership, if any. */
   update({ softState, entries }: Ready, term: number): LeadershipChange | null {
     const before = this.#soft;
-    const isOldTerm = this.#term !== 0 && this.#term !== term;
+    const isOldTerm = this.term !== 0 && this.term !== term;
     if (softState === null && !isOldTerm) return null;
     const soft = softState ?? before;
     this.#soft = soft;
     const leads = soft.role === "leader";
-    const lost = this.#term !== 0 && (!leads || isOldTerm) ? this.#term : null;
-    if (lost !== null) this.#term = 0;
+    const lost = this.term !== 0 && (!leads || isOldTerm) ? this.term : null;
+    if (lost !== null) this.term = 0;
     let won: LeadershipChange["won"] = null;
-    if (leads && this.#term === 0) {
+    if (leads && this.term === 0) {
       const first = entries.find((entry) => entry.term === term);
       invariant(first !== undefined, `leader of term ${term} without a first entry`);
-      this.#term = term;
+      this.term = term;
       won = { term, firstIndex: first.index };
     }
     return { lost, won, leader: soft.leader === before.leader ? null : soft.leader };

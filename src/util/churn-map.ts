@@ -30,7 +30,8 @@ export class ChurnMap<K, V> implements Iterable<[K, V]> {
   }
 
   set(key: K, value: V): void {
-    if (this.#removals >= REMOVALS_MIN) this.#maybeMove();
+    const { size } = this.#map;
+    if (this.#removals >= REMOVALS_MIN + size && size <= SIZE_MAX) this.#move();
     this.#map.set(key, value);
   }
 
@@ -58,9 +59,7 @@ export class ChurnMap<K, V> implements Iterable<[K, V]> {
     return this.#map[Symbol.iterator]();
   }
 
-  #maybeMove(): void {
-    const { size } = this.#map;
-    if (this.#removals < REMOVALS_MIN + size || size > SIZE_MAX) return;
+  #move(): void {
     this.#removals = 0;
     // Unlike the constructor of Map, an optimized loop allocates no array for each entry.
     const moved = new Map<K, V>();

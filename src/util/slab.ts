@@ -12,18 +12,8 @@ const PIECE_BYTES_MAX = 4096;
 /** Longest ASCII string that is copied in a loop. For longer ones, the call into Node pays off. */
 const LOOP_CHARACTERS_MAX = 48;
 
-/** The current slab for pieces of a similar lifetime. */
-export interface Slabs {
-  slab: Buffer;
-  used: number;
-}
-
-const BRIEF: Slabs = { slab: Buffer.allocUnsafeSlow(SLAB_BYTES), used: 0 };
-/**
- * For rows that stay in memory until the next save. Their slabs reach the old generation, where only a full collection frees them, so they
- * share none with the pieces of steps.
- */
-export const UNTIL_SAVED: Slabs = { slab: Buffer.allocUnsafeSlow(SLAB_BYTES), used: 0 };
+/** Returns the size of a string in UTF-8, in bytes. Looked up once, because the global `Buffer` is a getter. */
+export const utf8Length: (text: string) => number = Buffer.byteLength.bind(Buffer);
 
 /** Copies bytes into their own memory. Use it for long-lived bytes: a view keeps its whole slab or row alive. */
 export function ownCopy(bytes: Uint8Array): Uint8Array {
@@ -49,33 +39,38 @@ export function hexOfId(id: Uint8Array): string {
   return idBytes.toString("hex");
 }
 
-/** A piece of memory that is written sequentially. Unwritten bytes are uninitialized. */
-export class Piece {
-  // The fields are only declared, because initializers would add a function call to each of several pieces a step.
-  /** The buffer that contains the piece, and possibly others. */
-  declare readonly buffer: Buffer;
+/**
+ * Writes pieces of memory of a similar lifetime, one at a time: `start`, then the contents in order, then `finish`. Unwritten bytes are
+ * uninitialized.
+ */
+export class SlabWriter {
+  slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
+  /** The buffer that contains the current piece: the slab, or one of its own. */
+  buffer: Buffer = this.slab;
   /** Position in the buffer of the next byte. */
-  declare at: number;
-  declare private readonly begin: number;
-  declare private readonly size: number;
+  at = 0;
+  #used = 0;
+  #begin = 0;
+  #size = 0;
 
   /** Allocates a piece of `size` bytes. */
-  constructor(size: number, slabs: Slabs = BRIEF) {
+  start(size: number): this {
     if (size > PIECE_BYTES_MAX) {
       this.buffer = Buffer.allocUnsafeSlow(size);
-      this.begin = 0;
+      this.#begin = 0;
     } else {
-      if (slabs.used + size > SLAB_BYTES) {
-        slabs.slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-        slabs.used = 0;
+      if (this.#used + size > SLAB_BYTES) {
+        this.slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+        this.#used = 0;
       }
-      this.buffer = slabs.slab;
-      this.begin = slabs.used;
+      this.buffer = this.slab;
+      this.#begin = this.#used;
       // Pieces are word-aligned, which makes copying fastest.
-      slabs.used = (slabs.used + size + 7) & ~7;
+      this.#used = (this.#used + size + 7) & ~7;
     }
-    this.at = this.begin;
-    this.size = size;
+    this.at = this.#begin;
+    this.#size = size;
+    return this;
   }
 
   byte(value: number): void {
@@ -126,10 +121,20 @@ export class Piece {
   /** Returns the written bytes. Never a Buffer, whose `slice()` returns a view instead of a copy. */
   finish(): Uint8Array {
     const { buffer } = this;
-    const begin = this.begin;
-    if (this.at !== begin + this.size) {
-      throw new InvariantError(`${this.at - begin} of ${this.size} bytes were written`);
+    const begin = this.#begin;
+    if (this.at !== begin + this.#size) {
+      throw new InvariantError(`${this.at - begin} of ${this.#size} bytes were written`);
     }
-    return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.size);
+    // A large buffer must not stay in memory until the next piece.
+    this.buffer = this.slab;
+    return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.#size);
   }
 }
+
+/** For bytes that are dropped soon, such as those of steps. */
+export const BRIEF: SlabWriter = new SlabWriter();
+/**
+ * For rows that stay in memory until the next save. Their slabs reach the old generation, where only a full collection frees them, so they
+ * share none with the pieces of steps.
+ */
+export const UNTIL_SAVED: SlabWriter = new SlabWriter();

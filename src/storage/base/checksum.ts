@@ -3,7 +3,7 @@
  * wrong location.
  */
 import { crc32 } from "node:zlib";
-import { Piece } from "../../util/slab.ts";
+import { BRIEF } from "../../util/slab.ts";
 
 /** Bytes that a checksum adds to a value. */
 export const CHECKSUM_BYTES = 4;
@@ -14,7 +14,7 @@ export const ENCRYPTED_MASK = -1;
 /** Returns a copy of `value` followed by its checksum. */
 export function seal(key: string, value: Uint8Array, mask: number = 0): Uint8Array {
   const length = value.length;
-  const piece = new Piece(length + CHECKSUM_BYTES);
+  const piece = BRIEF.start(length + CHECKSUM_BYTES);
   piece.bytes(value);
   piece.uint32((checksumOf(key, value) ^ mask) >>> 0);
   return piece.finish();

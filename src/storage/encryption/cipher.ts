@@ -17,7 +17,7 @@ import {
   randomBytes,
 } from "node:crypto";
 import { invariant } from "../../util/assert.ts";
-import { Piece } from "../../util/slab.ts";
+import { BRIEF } from "../../util/slab.ts";
 
 /** Validated keys of 32 bytes by name, and the name of the one that encrypts. Names are ASCII. */
 export interface Keys {
@@ -87,7 +87,7 @@ export class Cipher {
     this.#nonce.writeUInt32LE(writer.counter);
     const cipher = createCipheriv(ALGORITHM, writer.key, this.#nonce);
     cipher.setAAD(Buffer.from(context));
-    const piece = new Piece(writer.header.length + COUNTER_BYTES + value.length + TAG_BYTES);
+    const piece = BRIEF.start(writer.header.length + COUNTER_BYTES + value.length + TAG_BYTES);
     piece.bytes(writer.header);
     piece.uint32(writer.counter);
     piece.bytes(cipher.update(value));

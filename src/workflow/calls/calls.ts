@@ -333,7 +333,7 @@ export class GroupCalls implements WorkflowService {
 
   /** Called when an event is appended to the history of a run that continues. */
   eventAppended(run: RunName, event: RunEvent): void {
-    this.updates.eventAppended(event);
+    if (event.command.type === "UpdateCompleted") this.updates.completed(event.command);
     this.waits.eventAppended(run);
   }
 

@@ -11,9 +11,8 @@ import {
 } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
-import type { Outcome, Update } from "../../model/command.ts";
+import type { Outcome, Update, UpdateCompleted } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { RunEvent } from "../../model/history-event.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { invariant } from "../../util/assert.ts";
@@ -68,9 +67,8 @@ export class UpdateCalls {
     if (waits.size === 0) this.#waits.delete(nameOf(update));
   }
 
-  /** An event was appended to the history of a run. */
-  eventAppended({ command }: RunEvent): void {
-    if (command.type !== "UpdateCompleted") return;
+  /** Called when the result of an update is in the state. */
+  completed(command: UpdateCompleted): void {
     const waits = this.#waits.get(nameOf(command));
     if (waits === undefined) return;
     this.#waits.delete(nameOf(command));

@@ -218,7 +218,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   attemptEnded({ number, tookMs }: StepAttempt, end: AttemptEnd): void {
     this.#tookMs = tookMs;
     this.#attempt = null;
-    this.#host.workers.leave(this.#placement);
+    if (this.#placement !== null) this.#host.workers.leave(this.#placement);
     if (end.type === "returned") {
       this.#propose(stepOutcome(this.operation, end.value, this.#host.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
@@ -428,7 +428,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   #propose(outcome: Outcome): void {
     if (this.#state === "over") return;
     this.#state = "proposed";
-    this.#host.workers.leave(this.#placement);
+    if (this.#placement !== null) this.#host.workers.leave(this.#placement);
     if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
     const { run, runId } = this.slot;
     const { key } = this.operation;

@@ -26,9 +26,12 @@ import { deliverMessage } from "./waits.ts";
 /** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
 const CUT_AT = 1024;
 
+/** Shared by empty queues; `append` replaces it. */
+const NO_EVENTS: RunEvent[] = [];
+
 /** FIFO by seq. */
 export class EventQueue {
-  #events: RunEvent[] = [];
+  #events: RunEvent[] = NO_EVENTS;
   #head = 0;
   /** Number of queued events. */
   length = 0;
@@ -65,7 +68,7 @@ export class EventQueue {
     this.length -= 1;
     this.#head += 1;
     if (this.#head === this.#events.length) {
-      this.#events = [];
+      this.#events = NO_EVENTS;
       this.#head = 0;
     } else if (this.#head === CUT_AT) {
       this.#events.splice(0, CUT_AT);
@@ -76,7 +79,7 @@ export class EventQueue {
 
   /** Drops the queued events. The queue is not used afterwards. */
   clear(): void {
-    this.#events = [];
+    this.#events = NO_EVENTS;
     this.#head = 0;
     this.length = 0;
   }

@@ -291,7 +291,7 @@ export class RunExecutor implements TurnTaker {
     const created = this.operations.takeCreated();
     const released = this.operations.takeReleased();
     this.#host.drained(this, { created, released });
-    this.#wake();
+    if (this.#queue.length > 0) this.#wake();
   }
 
   /** Called when a listener on one of the function's abort signals throws. */

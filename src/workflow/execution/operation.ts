@@ -181,7 +181,8 @@ export class Operation {
     this.promise = new Promise(takeResolvers);
     this.#resolve = newResolve;
     this.#reject = newReject;
-    takeResolvers(unset, unset);
+    newResolve = unset;
+    newReject = unset;
   }
 
   /** Starting point for counting attempts and time. */

@@ -8,7 +8,7 @@
  */
 
 import { hash } from "node:crypto";
-import { escapeName, operationKey } from "../../model/operation-key.ts";
+import { escapeName } from "../../model/operation-key.ts";
 import { invariant } from "../../util/assert.ts";
 import { guardedController, type ListenerFailed } from "./guarded-abort.ts";
 
@@ -34,7 +34,7 @@ export function countedAs(
   kind: "step" | "var" | "signal" | "update" | "promise" | "scope" | "child" | "send",
   name: string,
 ): string {
-  return operationKey("", { kind, name, count: null });
+  return `${kind}:${escapeName(name)}`;
 }
 
 /** Matches the handler calls in a scope's path. */
