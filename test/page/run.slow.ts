@@ -51,7 +51,7 @@ const company = (): string => "?run=company-acme";
 task(
   shop,
   "go from a failed company to the account that broke it",
-  { clicks: 1, prepare: company },
+  { clicks: 1, gateWidth: 390, prepare: company },
   async ({ page, click, checkAccess }) => {
     await page.getByLabel("Timeline").getByRole("link", { name: "team-acme-support" }).waitFor();
     if (IS_FULL) await checkAccess();
@@ -71,7 +71,7 @@ const lineOfError =
 task(
   shop,
   "find the line of code of an error",
-  { clicks: 0, prepare: () => "?run=invoice-7005" },
+  { clicks: 0, gateWidth: 1440, prepare: () => "?run=invoice-7005" },
   async ({ page }) => {
     await page.getByRole("button", { name: `test/page/shop.ts:${lineOfError}` }).waitFor();
     expect(await page.getByText("step-attempt.ts").isVisible()).toBe(false);
@@ -83,6 +83,7 @@ task(
   "see what the slow step waits for",
   {
     clicks: 0,
+    gateWidth: 390,
     prepare: (round) => start("pay_supplier", `payment-${round}`, "waits for batch 14 of the bank"),
   },
   async ({ page, round }) => {
@@ -106,7 +107,11 @@ async function asking(workflowId: string, id: string): Promise<void> {
 task(
   shop,
   "let the agent buy",
-  { clicks: 1, prepare: (round) => asking(`research-${round}`, `tea-203${round}`) },
+  {
+    clicks: 1,
+    gateWidth: 1440,
+    prepare: (round) => asking(`research-${round}`, `tea-203${round}`),
+  },
   async ({ page, click, round, checkAccess }) => {
     const card = page
       .getByLabel("Runs", { exact: true })

@@ -74,6 +74,8 @@ export interface User {
 interface Task {
   /** Number of clicks that the task takes. */
   readonly clicks: number;
+  /** The only width at which the gate does the task. @defaultValue both */
+  readonly gateWidth?: 1440 | 390;
   /** Called before the page opens. May return where the task starts, such as `?run=company-acme`. */
   readonly prepare?: (round: number) => Promise<string | void> | string;
 }
@@ -82,10 +84,11 @@ interface Task {
 export function task(
   shop: Shop,
   name: string,
-  { clicks, prepare }: Task,
+  { clicks, gateWidth, prepare }: Task,
   work: (user: User) => Promise<void>,
 ): void {
   for (const [round, [width, device]] of WAYS.slice(0, IS_FULL ? 4 : 2).entries()) {
+    if (!IS_FULL && (gateWidth ?? width) !== width) continue;
     test(`${name}: ${clicks} clicks, by ${device} at ${width} px`, async () => {
       const url = shop.server.url + ((await prepare?.(round)) ?? "");
       const viewport = { width, height: width === 390 ? 844 : 900 };

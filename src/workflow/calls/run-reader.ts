@@ -450,13 +450,16 @@ export class RunReader {
   #pending(run: RunView, keys: readonly string[]): PendingOperation[] {
     const { machine } = this.#options.host;
     const known = new Set(keys);
-    for (const { key } of machine.pendingOperations(run)) {
+    // A run may have thousands of children, and their rows have nothing to add.
+    const children = new Set<string>();
+    for (const { key, child } of machine.pendingOperations(run)) {
       // The queue entry of an admitted run is not something that it waits for.
       if (key === QUEUE_SLOT_KEY) continue;
-      if (machine.operation(run, key)?.isSettled !== true) known.add(key);
+      if (child !== undefined) children.add(key);
+      if (child !== undefined || machine.operation(run, key)?.isSettled !== true) known.add(key);
     }
     return [...known].map((key) => {
-      const state = machine.operation(run, key);
+      const state = children.has(key) ? undefined : machine.operation(run, key);
       return {
         key,
         kind: kindOf(key),
