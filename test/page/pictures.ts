@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { serve } from "raftwork/server";
 import { openBrowser } from "./browser.ts";
+import { research } from "./office.ts";
 import { openShop, orderOf, place } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
 
@@ -88,6 +89,10 @@ await take({
   sign: ".timeline .line",
   prepare: markFailed,
 });
+for (const one of runtimes) one.registerWorkflow(research);
+await runtime.startWorkflow(research, { id: "tea-2030" }, { workflowId: "research-tea" });
+await delay(1000);
+await take({ name: "dashboard-agent", address: "?run=research-tea", sign: ".open-approvals" });
 const until = Date.now() + BUSY_MS;
 for (let number = 48_212; Date.now() < until; number += 1) {
   await place(runtime, orderOf(number, number % 7 === 0 ? "declined" : "well"));

@@ -232,3 +232,14 @@ fullTest("an operator who may not see values decides a request without its input
   await shop.runtime.getRun("research-hidden").waitForCompletion();
   await page.context().close();
 });
+
+fullTest("a run that is opened from the list by keyboard gets the focus", async () => {
+  const { page } = await openPage(
+    shop.browser,
+    `${shop.server.url}?q=company-acme&run=invoice-7005`,
+  );
+  await page.keyboard.press("Tab");
+  await page.locator("a.row", { hasText: "company-acme" }).first().press("Enter");
+  await page.locator(".sheet:focus").getByRole("heading", { name: "company-acme" }).waitFor();
+  await page.context().close();
+});
