@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { measureBackup } from "./backup.ts";
 import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
+import { measureDashboard } from "./dashboard.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
@@ -35,6 +36,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
   --search 100000                             searching that many runs in the dashboard
+  --dashboard 100000                          all requests of the dashboard to a node with that many runs
   --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
   --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
@@ -66,6 +68,7 @@ const { values, positionals } = parseArgs({
     loading: { type: "string" },
     page: { type: "string" },
     search: { type: "string" },
+    dashboard: { type: "string" },
     backup: { type: "string" },
     counts: { type: "boolean" },
     compare: { type: "string" },
@@ -139,6 +142,7 @@ const SIZED = [
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
   { option: "search", min: 1000, measure: measureSearch },
+  { option: "dashboard", min: 100, measure: measureDashboard },
   { option: "backup", min: 1, measure: measureBackup },
 ] as const;
 

@@ -61,8 +61,7 @@ export interface BulkCalls {
 }
 
 const CONTINUED = "continuedAsNew";
-/** Default number of runs processed at a time. */
-export const CONCURRENCY = 32;
+const CONCURRENCY = 32;
 const CONCURRENCY_MAX = 1000;
 /** Page size. Small enough that the last summaries of a page are still current when they are processed. */
 const PAGE_RUNS = 250;

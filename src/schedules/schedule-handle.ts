@@ -88,15 +88,22 @@ export function scheduleOf(host: ScheduleHost, scheduleId: string): ScheduleHand
   return new ScheduleHandle(host, scheduleId, null);
 }
 
+const DESCRIBED_AT_ONCE = 4;
+
 /** Returns one page of schedules. */
 export async function listSchedules(
   host: ScheduleHost,
   page: PageOptions | undefined,
+  pause?: () => Promise<void>,
 ): Promise<SchedulePage> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
   const { runs, nextCursor } = await host.listRuns(filter, page);
+  let turn = Promise.resolve();
   const found = await Promise.all(
-    runs.map(async ({ workflowId }) => {
+    runs.map(async ({ workflowId }, at) => {
+      // Describing a schedule replays its run. With `pause`, only a few are started in each pass of the event loop.
+      if (at % DESCRIBED_AT_ONCE === 0) turn = turn.then(pause);
+      await turn;
       const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
       return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
         // It has been deleted meanwhile.

@@ -3,15 +3,17 @@
  * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
  */
 import { randomUUID } from "node:crypto";
-import { CONCURRENCY, eachConcurrently } from "../api/bulk.ts";
+import { eachConcurrently } from "../api/bulk.ts";
 import { RaftworkError } from "../errors/index.ts";
-import type { RunView } from "../machine/machine.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { BulkAnswer, BulkRequest } from "../view/causes.ts";
 import { type ListedName, shortHash } from "./causes.ts";
 import type { RouteCall } from "./route.ts";
+import { parentOf } from "./run-family.ts";
 import type { ServedNode } from "./served-node.ts";
 
+/** Number of runs handled at a time. Their commits arrive together, so more would hold the main thread for longer. */
+const CONCURRENCY = 16;
 /** Number of finished operations that a node retains. */
 const RETAINED_MAX = 20;
 
@@ -96,10 +98,12 @@ export class BulkOperation {
     const name = { workflowId, runNumber };
     try {
       // The run may have been repaired since its cause was computed.
-      const { needsLook, historyLength } = await node.find(name);
+      const { calls, reader } = node.core.group;
+      const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
+      const { needsLook, historyLength = 0 } = found ?? {};
       const isFork = this.request.do === "fork";
       const applies = isFork
-        ? needsLook === "failed" && !(await isLeftToParent(node, name))
+        ? needsLook === "failed" && !isLeftToParent(node, name)
         : needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked";
       if (!applies) {
         this.#counts.skipped += 1;
@@ -146,7 +150,11 @@ export class BulkOperation {
     const failed = this.#failed.concat(failing);
     const { code = null, message = null } = this.#refusal ?? {};
     const answer = {
-      ...{ id: this.id, do: this.request.do, isOver: this.isOver, ...this.#fixed, ...this.#counts },
+      id: this.id,
+      do: this.request.do,
+      isOver: this.isOver,
+      ...this.#fixed,
+      ...this.#counts,
       running: Math.max(0, this.#open.size - failing.length),
       failedAgain: failed.length,
       refusal: areHidden ? code : message,
@@ -156,11 +164,8 @@ export class BulkOperation {
 }
 
 /** True for a child whose parent has failed or was forked. The parent's fork starts the child again, so forking both would do its work twice. */
-async function isLeftToParent(node: ServedNode, name: RunName): Promise<boolean> {
-  let parent: RunView | undefined;
-  for await (const [first] of node.events(name, 0, 1)) {
-    const link = first?.command.type === "RunStart" ? first.command.parent : undefined;
-    parent = link && node.core.group.reader.findRun(link.workflowId, link.runNumber);
-  }
+function isLeftToParent(node: ServedNode, name: RunName): boolean {
+  const link = parentOf(node, name);
+  const parent = link && node.core.group.reader.findRun(link.workflowId, link.runNumber);
   return parent?.status === "failed" || parent?.forkedTo !== undefined;
 }

@@ -32,15 +32,31 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.strictObject({
 const nullableText = v.nullable(v.string());
 const number = v.number();
 const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
-  ...{ id: v.string(), nodeId: v.string(), do: v.picklist(["fork", "retry"]), startedAt: number },
-  ...{ matched: number, isOver: v.boolean(), done: number, skipped: number, refused: number },
-  ...{ refusal: nullableText, completed: number, running: number, failedAgain: number },
+  id: v.string(),
+  nodeId: v.string(),
+  do: v.picklist(["fork", "retry"]),
+  startedAt: number,
+  matched: number,
+  isOver: v.boolean(),
+  done: number,
+  skipped: number,
+  refused: number,
+  refusal: nullableText,
+  completed: number,
+  running: number,
+  failedAgain: number,
 });
 const REASONS = ["failed", "definition", "blocked", "paused", "retrying", "schedule"] as const;
 const causeAnswer = v.object({
-  ...{ id: v.string(), workflowName: nullableText, step: nullableText, error: nullableText },
-  ...{ reason: v.nullable(v.picklist(REASONS)), count: number, parents: number },
-  ...{ firstFailedAt: v.nullable(number), lastFailedAt: v.nullable(number) },
+  id: v.string(),
+  workflowName: nullableText,
+  step: nullableText,
+  error: nullableText,
+  reason: v.nullable(v.picklist(REASONS)),
+  count: number,
+  parents: number,
+  firstFailedAt: v.nullable(number),
+  lastFailedAt: v.nullable(number),
   newestWorkflowId: nullableText,
 });
 const causesAnswer: v.GenericSchema<CausesAnswer> = v.object({

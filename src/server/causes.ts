@@ -9,6 +9,7 @@
 import { createHash } from "node:crypto";
 import type { LookReason } from "../api/description.ts";
 import { listRequest } from "../api/list-request.ts";
+import type { ListAnswer } from "../api/service.ts";
 import type { Failure } from "../model/command.ts";
 import { readFields } from "../model/failure.ts";
 import type { RunName } from "../model/state-keys.ts";
@@ -59,7 +60,7 @@ const CAUSES_MAX = 200;
 const ERROR_CHARACTERS_MAX = 300;
 const ANCESTORS_MAX = 100;
 const IDLE_MS = 120_000;
-const PAGE_RUNS = 100;
+const PAGE_RUNS = 250;
 /** Quoted texts, values after `=`, and words with a digit, an `@` or a slash. */
 const VARIABLE =
   /("[^"]*"|(?<!\w)'[^']*'|`[^`]*`|(?<==)[^\s,;)]+|(?<![\w.@/-])[\w.-]*(?:[\d@/]|:\/)(?:[\w.@/:%+?&=-]*\w)?)/u;
@@ -187,13 +188,18 @@ export class Causes {
 
   async #forEach(status: "failed" | "running", visit: (run: RunName) => void): Promise<void> {
     const node = this.#node;
+    const known = status === "running" ? node.core.group.reader.activeNeedingAttention() : null;
+    if (known !== null) return node.inSlices(known, visit);
     const query = listRequest({ status, needsLook: true }, { limit: PAGE_RUNS });
     let cursor: string | null = null;
     do {
-      const page = await node.core.group.calls.list({ ...query, cursor }, node.bounds());
+      const page: ListAnswer = await node.core.group.calls.list(
+        { ...query, cursor },
+        node.bounds(),
+      );
       await node.inSlices(page.runs, visit);
       await node.pause();
-      cursor = page.nextCursor as string | null;
+      cursor = page.nextCursor;
     } while (cursor !== null);
   }
 }
@@ -223,7 +229,12 @@ function failedMember({ core }: ServedNode, workflowId: string): Member | null {
   const { stepName, workflowId: child } = source === undefined ? {} : readFields(source.fields);
   const { runNumber, workflowName, startedAt, closedAt } = run;
   return {
-    ...{ workflowId, runNumber, workflowName, startedAt, closedAt, reason: "failed" },
+    workflowId,
+    runNumber,
+    workflowName,
+    startedAt,
+    closedAt,
+    reason: "failed",
     step: typeof stepName === "string" ? stepName : null,
     child: typeof child === "string" ? child : null,
     error: shortened(`${name}: ${message}`),
@@ -237,7 +248,12 @@ function runningMember({ core }: ServedNode, name: RunName): Member | null {
   const [worst] = run.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
   const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
   return {
-    ...{ workflowId, runNumber, workflowName, startedAt, closedAt: null, reason },
+    workflowId,
+    runNumber,
+    workflowName,
+    startedAt,
+    closedAt: null,
+    reason,
     step: isOfStep ? operationName(worst.key).name : null,
     child: null,
     error: shortened(run.rootCause ?? ""),
@@ -273,8 +289,16 @@ function addTo(
   const key = `${place}\n${constantOf(error)}`;
   const at = origin.closedAt ?? 0;
   const group = groups.get(key) ?? {
-    ...{ key, place, first: origin, newest: origin, step, error, runs: [], parents: 0 },
-    ...{ firstFailedAt: at, lastFailedAt: at },
+    key,
+    place,
+    first: origin,
+    newest: origin,
+    step,
+    error,
+    runs: [],
+    parents: 0,
+    firstFailedAt: at,
+    lastFailedAt: at,
   };
   groups.set(key, group);
   group.runs.push(run);

@@ -176,7 +176,7 @@ const ENDS_BY_CODE: ReadonlyMap<string, RunView["status"]> = new Map([
 ]);
 
 /** A running child may have been given to another parent, so its row takes precedence over its first event. */
-function parentOf(node: ServedNode, name: RunName): ParentRef | undefined {
+export function parentOf(node: ServedNode, name: RunName): ParentRef | undefined {
   const { reader } = node.core.group;
   const { machine, overlay } = reader.state;
   const run = machine.findRun(name.workflowId, name.runNumber);

@@ -3,6 +3,7 @@ import * as v from "valibot";
 import type { ScheduleDescription } from "../api/description.ts";
 import type { Schedule } from "../api/schedule.ts";
 import { LIST_RUNS_MAX } from "../model/limits.ts";
+import { listSchedules } from "../schedules/schedule-handle.ts";
 import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";
 import type { BackfillBody, ReasonBody, ScheduleAnswer } from "./answers.ts";
@@ -37,7 +38,7 @@ export const scheduleRoutes: readonly Route[] = [
     answers: { 200: schedulesAnswer },
     handle: async ({ node, query, view }) => {
       const { status, ...page } = query;
-      const { schedules, nextCursor } = await node.runtime.listSchedules(page);
+      const { schedules, nextCursor } = await listSchedules(node.runtime, page, () => node.pause());
       const shown = schedules.map((schedule) => answerOf(schedule, view));
       for (const [at, schedule] of status ? shown.entries() : []) {
         const recentRuns = await node.core.group.calls.readMachine(

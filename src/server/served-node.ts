@@ -69,7 +69,7 @@ export class ServedNode {
       if (scheduler.now() < until) continue;
       await this.pause();
       // A read waits while the state is replaced by a snapshot.
-      await group.calls.countNeedsLook(this.local().bounds());
+      await group.calls.readMachine(this.local().bounds(), () => null);
       until = scheduler.now() + SLICE_MS;
     }
   }

@@ -70,7 +70,7 @@ function processOrder(paceMs: number) {
           }
           return { tracking: `PH-8${order.orderId.slice(-5)}` };
         },
-        { retry: { initialInterval: paceMs * 2, maximumInterval: 60_000 } },
+        { retry: { initialInterval: paceMs * 2, maximumInterval: 60_000, maximumAttempts: 1000 } },
       );
       await status.set("shipped");
       const delivered = await ctx.waitForSignal("delivered", { timeout: "10d" });

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import type { CausesAnswer, RunsAnswer } from "../../src/server/answers.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
+import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -13,7 +14,7 @@ const fixed = new Set<string>();
 const work = (message: string) => () => {
   if (!fixed.has(message)) throw new Error(message);
 };
-const queue = defineQueue({ name: "jobs", concurrency: 2 });
+const queue = defineQueue({ name: "jobs", concurrency: 1000 });
 const job = defineWorkflow({ name: "job", version: 1, queue }, async (ctx, message: string) => {
   await ctx.step("work", work(message), ONCE);
 });
@@ -92,6 +93,40 @@ test("causes follow new failures and new runs of an id", async () => {
     ["Error: old", 2],
     ["Error: new", 1],
   ]);
+});
+
+test("all nodes have the same causes, and runs that retention deletes leave them", async () => {
+  const brief = defineWorkflow({ name: "brief", version: 1, retention: "10s" }, async () => {
+    throw new Error("gone soon");
+  });
+  const mode = {
+    client: "leader",
+    restart: "all",
+    replay: "onEviction",
+    seed: 1,
+    kills: false,
+  } as const;
+  let nextNode: Fetch;
+  await using client = await ClientRuntime.open(
+    mode,
+    { workflows: [job, brief] },
+    (fetch) => (nextNode = fetch),
+  );
+  const { inside } = client;
+  const causesOfNodes = async (): Promise<string[]> => {
+    const seen = new Set<string>();
+    for (let node = 0; node < 3; node += 1) {
+      const sent = nextNode(new URL("http://balancer.test/api/v1/causes"), {});
+      const { causes } = (await (await inside.cluster.pump.during(sent)).json()) as CausesAnswer;
+      seen.add(causes.map(({ id, workflowName }) => `${id} ${workflowName}`).join());
+    }
+    return [...seen];
+  };
+  await inside.runWorkflow(job, "stays").catch(() => {});
+  await inside.runWorkflow(brief).catch(() => {});
+  expect(await causesOfNodes()).toEqual([expect.stringMatching(/^\S+ brief,\S+ job$/)]);
+  await inside.sleep("90s");
+  expect(await causesOfNodes()).toEqual([expect.stringMatching(/^\S+ job$/)]);
 });
 
 test("causes beyond the 200 largest are counted as other", async () => {

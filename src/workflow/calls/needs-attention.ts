@@ -11,6 +11,7 @@ import type { Command, Failure } from "../../model/command.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/names.ts";
 import { isPublished } from "../../model/published.ts";
 import type { ListingScan } from "../../model/run-listing.ts";
+import { runAt } from "../../model/run-query.ts";
 import { statusKey } from "../../model/state-keys.ts";
 import type { StateRow } from "../../model/state-reader.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
@@ -113,19 +114,26 @@ export class NeedsAttention {
    * Returns the rows that a scan of running runs would find for those that need attention. Returns null if the scan is needed: there is no
    * list of the runs whose definition is missing.
    */
-  rowsOf({ status, range, limit }: ListingScan): readonly StateRow[] | null {
-    if (status !== "running" || this.#missing.size > 0) return null;
-    // Up to `limit` keys, in descending order.
-    const keys: string[] = [];
-    for (const run of this.#active()) {
-      const key = statusKey(run, { status, startedAt: run.startedAt });
-      if (compareUtf8(key, range.gte) < 0 || compareUtf8(key, range.lt) >= 0) continue;
-      const last = keys.at(-1);
-      if (keys.length === limit && last !== undefined && compareUtf8(key, last) < 0) continue;
-      keys.splice(insertionIndex(keys, key), 0, key);
-      if (keys.length > limit) keys.pop();
-    }
-    return keys.map((key) => ({ key, value: NO_VALUE }));
+  rowsOf(scan: ListingScan): readonly StateRow[] | null {
+    const runs = scan.status === "running" ? this.activeRuns() : null;
+    if (runs === null) return null;
+    const { span, range, limit } = scan;
+    const last = span.below === null ? span.startedBefore : runAt(span.below).startedAt;
+    // Comparing start times first avoids building a key for each run. Those that started at `last` may be on either side of the cursor.
+    const starts = runs.map(({ startedAt }) => startedAt).filter((at) => at < (last ?? Infinity));
+    const oldest = new Float64Array(starts).sort().at(-limit) ?? 0;
+    return runs
+      .filter(({ startedAt }) => startedAt >= oldest && startedAt <= (last ?? Infinity))
+      .map((run) => statusKey(run, { status: "running", startedAt: run.startedAt }))
+      .filter((key) => compareUtf8(key, range.gte) >= 0 && compareUtf8(key, range.lt) < 0)
+      .sort((one, other) => compareUtf8(other, one))
+      .slice(0, limit)
+      .map((key) => ({ key, value: NO_VALUE }));
+  }
+
+  /** Returns the active runs that need attention; null if a definition is missing. */
+  activeRuns(): ActiveRun[] | null {
+    return this.#missing.size > 0 ? null : [...this.#active()];
   }
 
   /** Yields each active run that needs attention once. */
@@ -168,18 +176,6 @@ function missingDefinitions({ machine, runStatus }: NeedsAttentionOptions): Read
 
 function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {
   return `${workflowVersion} ${workflowName}`;
-}
-
-/** Returns the insertion index of a key in a descending list. */
-function insertionIndex(keys: readonly string[], key: string): number {
-  let from = 0;
-  let to = keys.length;
-  while (from < to) {
-    const middle = (from + to) >> 1;
-    if (compareUtf8(keys[middle] ?? "", key) > 0) from = middle + 1;
-    else to = middle;
-  }
-  return from;
 }
 
 /** Formats the root cause. The outer errors only wrap it. */

@@ -349,6 +349,11 @@ export class RunReader {
     return this.#needsAttention().counts();
   }
 
+  /** Returns the active runs that need attention; null if only a listing can find them. */
+  activeNeedingAttention(): readonly RunName[] | null {
+    return this.#needsAttention().activeRuns();
+  }
+
   /** Counts the runs that are blocked on this node, by workflow. */
   blockedByWorkflow(): [workflowName: string, runs: number][] {
     const counts = new Map<string, number>();
