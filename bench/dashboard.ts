@@ -85,6 +85,7 @@ function readsOf(runs: number): Record<string, string> {
     run_failed: "/runs/run-0?valueBytesMax=0",
     run_parent: "/runs/batch?valueBytesMax=0",
     history: "/runs/batch/history?limit=1000&valueBytesMax=1024",
+    approvals: "/approvals",
     workflows: "/workflows",
     queues: "/queues",
     queue_position: `/queues/letters?workflowId=run-${last - 15}`,

@@ -93,7 +93,7 @@ test("a run is paused, resumed, cancelled, rerun and terminated; terminating req
   await page.getByLabel(/^Reason/).fill("stocktaking");
   await page.getByRole("button", { name: "Pause the run" }).click();
   await sentence.getByText("Paused: stocktaking").waitFor();
-  await page.getByRole("button", { name: "Resume" }).click();
+  await page.getByRole("button", { name: "Resume", exact: true }).click();
   await sentence.getByText("Paused: stocktaking").waitFor({ state: "detached" });
   await page.getByRole("button", { name: "Cancel" }).click();
   await page.getByLabel(/^Reason/).fill("changed their mind");

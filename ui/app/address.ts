@@ -24,6 +24,10 @@ export interface Address {
   readonly from: string;
   /** End of the period; empty for none. */
   readonly to: string;
+  /** Id of the cause whose runs are listed; null for none. It excludes the other filters. */
+  readonly cause: string | null;
+  /** Likewise, id of the bulk operation whose runs are listed if they failed again. */
+  readonly failedAgain: string | null;
   /** The workflow that is open on the workflows page; null for the first one. */
   readonly workflow: string | null;
 }
@@ -40,7 +44,13 @@ addEventListener("popstate", () => {
 
 /** Returns a link to the current address with `changes` applied. */
 export function linkTo(changes: Partial<Address>): string {
-  const { page, run, number, at, q, show, from, to, workflow } = { ...address.peek(), ...changes };
+  const isSearch = ["q", "show", "from", "to"].some((name) => name in changes);
+  const next = {
+    ...address.peek(),
+    ...(isSearch && { cause: null, failedAgain: null }),
+    ...changes,
+  };
+  const { page, run, number, at, q, show, from, to, cause, failedAgain, workflow } = next;
   const params = new URLSearchParams();
   if (page !== "runs") params.set("page", page);
   if (run !== null) params.set("run", run);
@@ -50,9 +60,16 @@ export function linkTo(changes: Partial<Address>): string {
   if (show !== "all") params.set("show", show);
   if (from !== "") params.set(isAge(from) ? "since" : "from", from);
   if (to !== "") params.set("to", to);
+  if (cause !== null) params.set("cause", cause);
+  if (failedAgain !== null) params.set("failedAgain", failedAgain);
   if (workflow !== null && page === "workflows") params.set("workflow", workflow);
   const text = params.toString();
   return text === "" ? location.pathname : `?${text}`;
+}
+
+/** Returns true if the list has all runs, or all that need attention. */
+export function isUnfiltered({ q, from, to, show, cause, failedAgain }: Address): boolean {
+  return q + from + to === "" && (cause ?? failedAgain) === null && /^(all|look)$/.test(show);
 }
 
 /** Returns the address of a listed run. The newest run's address has no number, so it follows later runs of the id. */
@@ -101,6 +118,8 @@ function read(search: string): Address {
     show: SHOWS.find((known) => known === show) ?? "all",
     from: params.get("since") ?? params.get("from") ?? "",
     to: params.get("to") ?? "",
+    cause: params.get("cause"),
+    failedAgain: params.get("failedAgain"),
     workflow: params.get("workflow"),
   };
 }

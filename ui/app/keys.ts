@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { isGraph, toggleTimeline } from "../graph/graph-run.ts";
 import { events } from "../runs/open-run.ts";
-import { lines } from "../runs/run-list.ts";
+import { rows } from "../runs/run-list.ts";
 import { address, isOpen, navigate, runAddress } from "./address.ts";
 
 /** The shortcuts and their descriptions, for the table that `?` shows. */
@@ -51,9 +51,8 @@ function act(key: string): boolean {
 }
 
 function nextRun(by: 1 | -1): void {
-  const rows = lines.peek().flatMap((line) => (line.type === "run" ? [line.row] : []));
-  const at = rows.findIndex(isOpen);
-  const row = rows[at < 0 ? 0 : at + by];
+  const at = rows.peek().findIndex(isOpen);
+  const row = rows.peek()[at < 0 ? 0 : at + by];
   if (row !== undefined) navigate(runAddress(row), { addsHistoryEntry: false });
 }
 

@@ -1,10 +1,11 @@
 /** The run list. It is virtualized: only lines in or near the viewport are rendered. */
-import { computed, type Signal, useSignal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { RunRow } from "../../src/server/answers.ts";
-import { address, follow, isOpen, linkTo, type Show } from "../app/address.ts";
+import { address, isOpen } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
+import { Causes, LeaveCause } from "./causes-view.tsx";
 import { rowKey } from "./feed.ts";
 import { EmptyState, Filters } from "./filters.tsx";
 import { OpenApprovals } from "./questions.tsx";
@@ -14,18 +15,16 @@ import {
   isAtTop,
   isEmpty,
   isLoaded,
-  type Line,
-  lines,
   listError,
   loadMore,
   mayFindMore,
+  rows,
   showHeld,
 } from "./run-list.ts";
 import { failures, selected, toggle } from "./selection.ts";
 import { SelectionBar } from "./selection-bar.tsx";
 
 const ROW = 58;
-const HEADING = 40;
 /** Number of extra lines rendered above and below the viewport. */
 const OVERSCAN = 6;
 /** The next page is loaded when fewer than this many lines remain below. */
@@ -33,11 +32,12 @@ const AHEAD = 40;
 
 /** Search, filters and the list. */
 export function RunList() {
+  const isOfCause = isCauseListed();
   return (
     <section class="list" aria-label="Runs">
       <h1 class="visually-hidden">Runs</h1>
-      <Filters />
-      {address.value.q === "" && <OpenApprovals />}
+      {isOfCause ? <LeaveCause /> : <Filters />}
+      {address.value.q === "" && !isOfCause && <OpenApprovals />}
       {listError.value === null ? (
         <Lines />
       ) : (
@@ -50,10 +50,17 @@ export function RunList() {
   );
 }
 
-/** Top offset of each line, followed by the total height. */
-const offsets = computed(() => offsetsOf(lines.value));
+function isCauseListed(): boolean {
+  return (address.value.cause ?? address.value.failedAgain) !== null;
+}
 
-/** The visible part of the list, in px. */
+/** Returns the distance from the top of the scrolled element to its first row, in px. The causes are in between. */
+function rowsOffset(element: HTMLElement): number {
+  const { top = 0 } = element.querySelector("ul")?.getBoundingClientRect() ?? {};
+  return top - element.getBoundingClientRect().top + element.scrollTop;
+}
+
+/** The visible part of the rows, in px. */
 interface Viewport {
   readonly top: number;
   readonly height: number;
@@ -70,13 +77,13 @@ function useViewport(ref: RefObject<HTMLDivElement | null>): Signal<Viewport> {
     if (element === null) return undefined;
     const measure = (): void => {
       const isOwn = getComputedStyle(element).overflowY === "auto";
-      const top = isOwn ? element.scrollTop : Math.max(0, -element.getBoundingClientRect().top);
+      const scrolled = isOwn ? element.scrollTop : -element.getBoundingClientRect().top;
+      const top = Math.max(0, scrolled - rowsOffset(element));
       viewport.value = { top, height: isOwn ? element.clientHeight : innerHeight, isOwn };
       isAtTop.value = top < ROW;
-      const at = lineAt(offsets.peek(), top);
-      const line = lines.peek()[at];
-      anchor.current =
-        line === undefined ? null : { key: lineKey(line), offset: offsets.peek()[at] ?? 0 };
+      const at = Math.floor(top / ROW);
+      const row = rows.peek()[at];
+      anchor.current = row === undefined ? null : { key: rowKey(row), offset: at * ROW };
       if (isAtTop.value && heldRuns.peek() > 0) showHeld();
     };
     measure();
@@ -88,13 +95,13 @@ function useViewport(ref: RefObject<HTMLDivElement | null>): Signal<Viewport> {
       removeEventListener("resize", measure);
     };
   }, [ref, viewport]);
-  const all = lines.value;
+  const all = rows.value;
   useLayoutEffect(() => {
     const known = anchor.current;
     const { top, isOwn } = viewport.peek();
     if (known === null || top < ROW) return;
-    const at = all.findIndex((line) => lineKey(line) === known.key);
-    const moved = (offsets.peek()[at] ?? known.offset) - known.offset;
+    const at = all.findIndex((row) => rowKey(row) === known.key);
+    const moved = at * ROW - known.offset;
     if (at >= 0 && moved !== 0) (isOwn ? ref.current : globalThis)?.scrollBy(0, moved);
   }, [all, ref, viewport]);
   return viewport;
@@ -103,14 +110,18 @@ function useViewport(ref: RefObject<HTMLDivElement | null>): Signal<Viewport> {
 /** Scrolls the open run into view after navigation by a key or a link. */
 function useOpenRun(ref: RefObject<HTMLDivElement | null>): void {
   const { run, number } = address.value;
+  const previous = useRef(run);
   useLayoutEffect(() => {
     const element = ref.current;
-    if (element === null || run === null) return;
-    const at = lines.peek().findIndex((line) => line.type === "run" && isOpen(line.row));
+    // The run that a wide screen opens by itself must not scroll the causes out of view.
+    const wasNone = previous.current === null;
+    previous.current = run;
+    if (element === null || run === null || wasNone) return;
+    const at = rows.peek().findIndex(isOpen);
     if (at < 0 || getComputedStyle(element).overflowY !== "auto") return;
-    const top = offsets.peek()[at] ?? 0;
+    const top = rowsOffset(element) + at * ROW;
     const { scrollTop, clientHeight } = element;
-    if (top < scrollTop) element.scrollTop = top - HEADING;
+    if (top < scrollTop) element.scrollTop = top - ROW;
     else if (top + ROW > scrollTop + clientHeight) element.scrollTop = top + 2 * ROW - clientHeight;
   }, [run, number, ref]);
 }
@@ -123,11 +134,11 @@ function Lines() {
     ref.current?.scrollTo(0, 0);
     scrollTo(0, 0);
   };
-  const all = lines.value;
-  const tops = offsets.value;
-  const total = tops[all.length] ?? 0;
-  const first = Math.max(0, lineAt(tops, top) - OVERSCAN);
-  const last = Math.min(all.length, lineAt(tops, top + height) + OVERSCAN);
+  const { cause, failedAgain } = address.value;
+  useLayoutEffect(toTop, [cause, failedAgain]);
+  const all = rows.value;
+  const first = Math.max(0, Math.floor(top / ROW) - OVERSCAN);
+  const last = Math.min(all.length, Math.floor((top + height) / ROW) + OVERSCAN);
   useLayoutEffect(() => {
     if (last > all.length - AHEAD) loadMore();
   }, [last, all.length]);
@@ -139,12 +150,15 @@ function Lines() {
           {heldRuns.value === 1 ? "1 new run" : `${heldRuns.value} new runs`}
         </button>
       )}
-      {isEmpty.value && !mayFindMore.value && <EmptyState />}
+      <Causes />
+      {isEmpty.value &&
+        !mayFindMore.value &&
+        (isCauseListed() ? <p class="empty">No runs are left.</p> : <EmptyState />)}
       {!isLoaded.value && all.length === 0 && <Loading />}
-      <ul style={{ height: `${total}px` }}>
-        {all.slice(first, last).map((line, at) => (
-          <li key={lineKey(line)} class={line.type} style={{ top: `${tops[first + at]}px` }}>
-            {line.type === "run" ? <Row row={line.row} /> : <Heading {...line} />}
+      <ul style={{ height: `${all.length * ROW}px` }}>
+        {all.slice(first, last).map((row, at) => (
+          <li key={rowKey(row)} class="run" style={{ top: `${(first + at) * ROW}px` }}>
+            <Row row={row} />
           </li>
         ))}
       </ul>
@@ -157,19 +171,6 @@ function Lines() {
         </p>
       )}
     </div>
-  );
-}
-
-function Heading({ text, show }: { readonly text: string; readonly show: Show | null }) {
-  return (
-    <h2>
-      {text}
-      {show !== null && (
-        <a href={linkTo({ show })} onClick={follow({ show })}>
-          Show all
-        </a>
-      )}
-    </h2>
   );
 }
 
@@ -189,28 +190,4 @@ function Row({ row }: { readonly row: RunRow }) {
       />
     </>
   );
-}
-
-function lineKey(line: Line): string {
-  return line.type === "run" ? rowKey(line.row) : line.text;
-}
-
-function offsetsOf(all: readonly Line[]): Float64Array {
-  const offsets = new Float64Array(all.length + 1);
-  for (const [at, { type }] of all.entries()) {
-    offsets[at + 1] = (offsets[at] ?? 0) + (type === "run" ? ROW : HEADING);
-  }
-  return offsets;
-}
-
-/** Returns the index of the line at a vertical offset. */
-function lineAt(offsets: Float64Array, height: number): number {
-  let low = 0;
-  let high = offsets.length - 1;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((offsets[middle + 1] ?? Infinity) <= height) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

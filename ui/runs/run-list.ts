@@ -1,4 +1,4 @@
-/** State of the run list for the filter in the URL: runs that need attention first, then all others. */
+/** State of the run list for the filter in the URL. */
 import { computed, effect, type ReadonlySignal, signal, untracked } from "@preact/signals";
 import type {
   RunCountsAnswer,
@@ -13,8 +13,6 @@ import { now } from "../app/clock.ts";
 import { onChanges } from "../app/live.ts";
 import { Feed, rowKey } from "./feed.ts";
 
-/** Maximum number of runs needing attention that are pinned to the top. A link shows the rest. */
-const ATTENTION_ROWS_MAX = 8;
 /** Minimum delay between refreshes, in ms. It grows to three times the duration of the last refresh. */
 const PAUSE_MS = 300;
 /** Minimum delay between two counts of the tabs, in ms. A count reads every run, so it grows to twenty times the duration of the last. */
@@ -30,11 +28,6 @@ const TABS: Readonly<Record<Show, Params>> = {
   ended: { status: ENDED },
 };
 
-/** A line of the list. */
-export type Line =
-  | { readonly type: "heading"; readonly text: string; readonly show: Show | null }
-  | { readonly type: "run"; readonly row: RunRow };
-
 /** The workflows that the cluster knows. */
 export const workflows = signal<WorkflowsAnswer | null>(null);
 /** The error that prevents showing the list; null if there is none. */
@@ -42,7 +35,6 @@ export const listError = signal<string | null>(null);
 /** True if the list is scrolled to the top, so that new runs may push the others down. */
 export const isAtTop = signal(true);
 
-const attentionFeed = signal<Feed | null>(null);
 /** The query whose rows make up the list; none while the filter is invalid. */
 export const feeds = signal<readonly Feed[]>([]);
 /** False until the first response for the current filter. */
@@ -51,33 +43,11 @@ export const isLoaded = signal(false);
 /** The run whose id equals the search text. It is fetched directly, however old it is, and listed first. */
 const exact = signal<RunRow | null>(null);
 
-/** All rows except those pinned to the top. */
-const others = computed(() => {
-  const top = new Set(topRows.value.map(rowKey));
-  const rows = feeds.value.flatMap((feed) => feed.rows.value);
+/** The runs of the list. */
+export const rows: ReadonlySignal<readonly RunRow[]> = computed(() => {
+  const found = feeds.value.flatMap((feed) => feed.rows.value);
   const first = exact.value;
-  if (first === null) return top.size === 0 ? rows : rows.filter((row) => !top.has(rowKey(row)));
-  return [first, ...rows.filter((row) => rowKey(row) !== rowKey(first))];
-});
-
-const topRows: ReadonlySignal<readonly RunRow[]> = computed(
-  () => attentionFeed.value?.rows.value.slice(0, ATTENTION_ROWS_MAX) ?? [],
-);
-
-/** The lines of the list: headings and runs. */
-export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
-  const top = topRows.value;
-  const rest = others.value.map((row): Line => ({ type: "run", row }));
-  if (top.length === 0) return rest;
-  const hasMore = (attentionFeed.value?.rows.value.length ?? 0) > ATTENTION_ROWS_MAX;
-  return [
-    { type: "heading", text: "Needs attention", show: hasMore ? "look" : null },
-    ...top.map((row): Line => ({ type: "run", row })),
-    ...(rest.length === 0
-      ? []
-      : [{ type: "heading", text: "Other runs, newest first", show: null } as const]),
-    ...rest,
-  ];
+  return first === null ? found : [first, ...found.filter((row) => rowKey(row) !== rowKey(first))];
 });
 
 /** Number of new runs that are held back. */
@@ -89,7 +59,7 @@ export const mayFindMore = computed(
 );
 
 /** True if no run matches. */
-export const isEmpty = computed(() => isLoaded.value && lines.value.length === 0);
+export const isEmpty = computed(() => isLoaded.value && rows.value.length === 0);
 
 const periodFrom = computed(() => address.value.from);
 const periodTo = computed(() => address.value.to);
@@ -110,11 +80,13 @@ const periodError = computed(() => {
 
 /** The query of the list as JSON, or the error of its period. */
 const queryKey = computed(() => {
+  const { cause, failedAgain } = address.value;
+  if (cause !== null || failedAgain !== null) return JSON.stringify({ cause, failedAgain });
   const search = JSON.parse(searchKey.value) as Params;
   return periodError.value ?? JSON.stringify({ ...search, ...TABS[address.value.show] });
 });
 const loadedKey = signal<string | null>(null);
-/** True if the lines are those of the current address. */
+/** True if the rows are those of the current address. */
 export const isCurrent = computed(() => loadedKey.value === queryKey.value);
 
 const counted = signal<Readonly<Partial<Record<Show, number>>>>({});
@@ -195,12 +167,10 @@ export async function refreshWorkflows(): Promise<void> {
 export function watchRuns(): () => void {
   const stopLoading = effect(() => {
     const key = queryKey.value;
-    for (const feed of [...feeds.peek(), attentionFeed.peek()]) feed?.close();
+    for (const feed of feeds.peek()) feed.close();
     isLoaded.value = false;
     loadedKey.value = null;
     const { show, q, from, to } = address.peek();
-    attentionFeed.value =
-      show === "all" && !isSearching.peek() ? new Feed({ needsLook: true }) : null;
     listError.value = periodError.peek();
     feeds.value = periodError.peek() === null ? [new Feed(JSON.parse(key) as Params)] : [];
     exact.value = null;
@@ -268,7 +238,6 @@ async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
   const mayMove = isAtTop.peek();
   try {
     await Promise.all([
-      attentionFeed.peek()?.refresh(true),
       ...requested.map((feed) => feed.refresh(mayMove)),
       ...(runs === null ? [] : requested.map((feed) => feed.refreshSome(runs))),
     ]);

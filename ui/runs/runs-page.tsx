@@ -2,11 +2,12 @@
 
 import { effect } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { address, navigate, runAddress } from "../app/address.ts";
+import { type Address, address, isUnfiltered, navigate, runAddress } from "../app/address.ts";
+import { causes, causesError, watchCauses } from "./causes.ts";
 import { RunList } from "./list-view.tsx";
 import { watchRun } from "./open-run.ts";
 import { RunDetails } from "./run-details.tsx";
-import { isCurrent, lines, watchRuns } from "./run-list.ts";
+import { isCurrent, rows, watchRuns } from "./run-list.ts";
 
 /** Matches if both panes are visible, as in style/narrow.css. */
 const wide = matchMedia("(min-width: 801px)");
@@ -15,6 +16,7 @@ const wide = matchMedia("(min-width: 801px)");
 export function RunsPage() {
   useEffect(openFirst, []);
   useEffect(watchRuns, []);
+  useEffect(watchCauses, []);
   useEffect(watchRun, []);
   useListScroll(address.value.run === null);
   return (
@@ -41,12 +43,18 @@ function useListScroll(isList: boolean): void {
   }, [isList]);
 }
 
-/** On a wide screen with no open run, opens the first one in the list. Runs that need attention come first. */
+/** On a wide screen with no open run, opens the newest run of the largest cause, or otherwise the first one in the list. */
 function openFirst(): () => void {
   return effect(() => {
     const { run, page } = address.value;
     if (run !== null || page !== "runs" || !wide.matches || !isCurrent.value) return;
-    const first = lines.value.find((line) => line.type === "run");
-    if (first?.type === "run") navigate(runAddress(first.row), { addsHistoryEntry: false });
+    const open = (to: Partial<Address>): void => navigate(to, { addsHistoryEntry: false });
+    if (isUnfiltered(address.value) && causesError.value === null) {
+      if (causes.value === null) return;
+      const newest = causes.value[0]?.newestWorkflowId ?? null;
+      if (newest !== null) return open({ run: newest, number: null, at: null });
+    }
+    const [first] = rows.value;
+    if (first !== undefined) open(runAddress(first));
   });
 }

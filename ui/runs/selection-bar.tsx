@@ -1,12 +1,14 @@
 /** The bar below the list while runs are selected: bulk actions, their progress and their failures. */
 import { type Signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { address } from "../app/address.ts";
 import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
 import { RUN_ACTIONS, type RunAction } from "./allowed.ts";
+import { countOf } from "./causes.ts";
 import { feeds } from "./run-list.ts";
 import {
   applicableRuns,
@@ -75,6 +77,12 @@ function SelectAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   useEffect(() => {
     counts.value = null;
     if (isComplete) return;
+    // The runs of a cause are counted with the causes.
+    const { cause, failedAgain } = address.peek();
+    if (cause !== null || failedAgain !== null) {
+      counts.value = [countOf(cause, failedAgain)];
+      return;
+    }
     Promise.all(current.map((feed) => feed.count())).then((all) => {
       counts.value = all;
     }, fail);

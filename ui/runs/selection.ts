@@ -4,7 +4,7 @@ import type { RunRow } from "../../src/server/answers.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { allows, type RunAction } from "./allowed.ts";
 import { rowKey } from "./feed.ts";
-import { feeds, lines } from "./run-list.ts";
+import { feeds, rows } from "./run-list.ts";
 
 /** Number of concurrent requests. A browser allows six connections, and the page needs some of them. */
 const CONCURRENCY = 4;
@@ -29,12 +29,7 @@ let isStopped = false;
 let last: string | null = null;
 
 /** The listed runs, by row key. */
-export const listed = computed(
-  () =>
-    new Map(
-      lines.value.flatMap((line) => (line.type === "run" ? [[rowKey(line.row), line.row]] : [])),
-    ),
-);
+export const listed = computed(() => new Map(rows.value.map((row) => [rowKey(row), row])));
 
 /** The selected runs, with current data for those that are still listed. */
 export const selected = computed(
@@ -96,11 +91,11 @@ export function applicableRuns(action: RunAction): RunRow[] {
 
 /** Performs an action on all selected runs to which it applies. Runs for which it succeeds are deselected. */
 export async function applyToSelected(action: RunAction, body: object): Promise<void> {
-  const rows = applicableRuns(action);
+  const runs = applicableRuns(action);
   isStopped = false;
   failures.value = new Map();
-  bulkProgress.value = { action, all: rows.length, done: 0, isOver: false };
-  const next = rows.values();
+  bulkProgress.value = { action, all: runs.length, done: 0, isOver: false };
+  const next = runs.values();
   const worker = async (): Promise<void> => {
     for (const row of next) {
       if (isStopped) return;

@@ -1,0 +1,176 @@
+/** The causes above the run list, the repair of a cause, and reports of repairs. */
+import { useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
+import {
+  bulkOutcomes,
+  bulkTitle,
+  causePlace,
+  causeState,
+  causeTitle,
+  repairOf,
+} from "../../src/view/causes.ts";
+import { lengthText } from "../../src/view/format.ts";
+import { type Address, address, follow, isUnfiltered, linkTo } from "../app/address.ts";
+import { now } from "../app/clock.ts";
+import { mayOperate } from "../app/live.ts";
+import { clockText } from "../parts/clock-text.ts";
+import { Dialog } from "../parts/dialog.tsx";
+import { StatusIcon } from "../parts/icons.tsx";
+import { ACTION_LABELS, runsText } from "./action-labels.ts";
+import { causes, causesError, causesWith, dismiss, repair, reports } from "./causes.ts";
+
+/** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
+const CAUSES_MAX = 8;
+const NO_RUN = { run: null, number: null, at: null } as const;
+
+/** Shows all causes above an unfiltered list, and one cause above its runs. */
+export function Causes() {
+  const repaired = useSignal<CauseAnswer | null>(null);
+  const { cause, failedAgain, show } = address.value;
+  const isOverview = isUnfiltered(address.value);
+  if (!isOverview && cause === null && failedAgain === null) return null;
+  const all = causes.value ?? [];
+  const shown = isOverview
+    ? all.slice(0, show === "all" ? CAUSES_MAX : undefined)
+    : causesWith(cause);
+  const runs = all.reduce((sum, { count }) => sum + count, 0);
+  return (
+    <div class="causes">
+      {reports.value
+        .filter(({ id }) => failedAgain === null || id === failedAgain)
+        .map((bulk) => (
+          <Report key={bulk.id} bulk={bulk} />
+        ))}
+      {causesError.value !== null && <p class="problem">{causesError}</p>}
+      {isOverview && shown.length > 0 && (
+        <h2>
+          Needs attention: {runsText(runs)}, {all.length === 1 ? "1 cause" : `${all.length} causes`}
+          {shown.length < all.length && <Link to={{ show: "look" }}>Show all</Link>}
+        </h2>
+      )}
+      {shown.length > 0 && (
+        <ol aria-label="Causes">
+          {shown.map((one) => (
+            <Cause key={one.id} cause={one} onRepair={() => (repaired.value = one)} />
+          ))}
+        </ol>
+      )}
+      {failedAgain !== null && <h2>Failed again</h2>}
+      {failedAgain === null && shown.length > 0 && (
+        <h2>{isOverview ? "Runs, newest first" : "Runs with this cause"}</h2>
+      )}
+      {repaired.value !== null && (
+        <RepairDialog cause={repaired.value} onClose={() => (repaired.value = null)} />
+      )}
+    </div>
+  );
+}
+
+/** Replaces the search and the tabs while the list shows a cause or a repair. */
+export function LeaveCause() {
+  return (
+    <p class="leave-cause">
+      <Link to={{ cause: null, failedAgain: null }}>‹ All causes and runs</Link>
+    </p>
+  );
+}
+
+function Link({ to, children }: { to: Partial<Address>; children: ComponentChildren }) {
+  return (
+    <a href={linkTo(to)} onClick={follow(to)}>
+      {children}
+    </a>
+  );
+}
+
+function Cause({ cause, onRepair }: { cause: CauseAnswer; onRepair: () => void }) {
+  const { id, count, reason, error, firstFailedAt, lastFailedAt, newestWorkflowId } = cause;
+  const action = repairOf(cause);
+  const mark = reason === "failed" ? "failed" : "look";
+  // A single run opens at once. Otherwise a wide screen opens the newest run beside the list.
+  const target = {
+    ...NO_RUN,
+    cause: id,
+    failedAgain: null,
+    run: count === 1 ? newestWorkflowId : null,
+  };
+  const isPlain = reason === "failed" && cause.parents === 0;
+  const state = isPlain ? `${lengthText(now.value - (lastFailedAt ?? 0))} ago` : causeState(cause);
+  const verb = action === "fork" ? "Resume" : "Retry";
+  return (
+    <li class="cause">
+      <StatusIcon mark={mark} />
+      <Link to={target}>
+        <b class={mark}>{runsText(count)}</b>{" "}
+        <span title={error ?? undefined}>{causeTitle(cause)}</span>
+      </Link>
+      <p title={firstFailedAt === null ? undefined : `Since ${clockText(firstFailedAt)}`}>
+        {causePlace(cause)}
+        {state !== "" && " · "}
+        <span>{state}</span>
+      </p>
+      {action !== null && mayOperate.value && (
+        <button type="button" onClick={onRepair}>
+          {count === 1 ? `${verb} 1 run` : `${verb} all ${count.toLocaleString("en")}`}
+        </button>
+      )}
+    </li>
+  );
+}
+
+function RepairDialog({ cause, onClose }: { cause: CauseAnswer; onClose: () => void }) {
+  const action = repairOf(cause) ?? "retry";
+  const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
+  return (
+    <Dialog
+      title={`${label}?`}
+      verb={label}
+      onSubmit={() => repair(cause.id, action)}
+      onClose={onClose}
+    >
+      <p class="quoted-cause">
+        <b>{causePlace(cause)}</b>
+        {cause.error}
+      </p>
+      <p>
+        {action === "fork"
+          ? "Fix the cause first. Each run continues from its failure, within the limits of its queue. Completed steps do not run again."
+          : "Each run makes its next attempt now."}
+      </p>
+      {cause.parents > 0 && (
+        <p>
+          <b>Children start over.</b> Only the topmost parent is resumed, and it runs its failed
+          child again from the beginning.
+        </p>
+      )}
+      <p class="hint">The node does the work, so you can close this tab.</p>
+    </Dialog>
+  );
+}
+
+function Report({ bulk }: { readonly bulk: BulkAnswer }) {
+  const { id, isOver, matched, done, skipped, refused, running, failedAgain, startedAt } = bulk;
+  const outcomes = bulkOutcomes(bulk).join(", ");
+  const isBad = failedAgain + refused > 0;
+  return (
+    <div class="report">
+      <StatusIcon mark={!isOver ? "works" : isBad ? "look" : running > 0 ? "waits" : "done"} />
+      <p role="status">
+        <b>{bulkTitle(bulk)}</b> <span class="hint">at {clockText(startedAt)}</span>
+        <br />
+        {outcomes}
+        {outcomes !== "" && failedAgain > 0 && ", "}
+        {failedAgain > 0 && (
+          <Link to={{ ...NO_RUN, cause: null, failedAgain: id }}>{failedAgain} failed again</Link>
+        )}
+      </p>
+      {id !== address.value.failedAgain && (
+        <button type="button" class="plain" onClick={() => dismiss(id)}>
+          Dismiss
+        </button>
+      )}
+      {!isOver && <progress max={matched} value={done + skipped + refused} aria-label="Progress" />}
+    </div>
+  );
+}
