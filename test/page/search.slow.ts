@@ -52,6 +52,13 @@ async function endPayout(number: number, error?: string): Promise<void> {
 
 beforeAll(async () => {
   const { runtime } = shop;
+  // An order that uses up its attempts would fail within the period.
+  const orders = await runtime.listRuns({ workflowName: "process_order", status: "running" });
+  for (const { workflowId } of orders.runs)
+    await runtime
+      .getRun(workflowId)
+      .pause()
+      .catch(() => {});
   for (const number of [1, 2, 3, 4]) {
     await runtime.startWorkflow(payout, undefined, { workflowId: `payout-${number}` });
   }
@@ -140,7 +147,7 @@ test("a search says where it matched, or what to try instead", async () => {
   expect(await page.getByRole("textbox", { name: "From" }).inputValue()).toBe("2h");
   for (const [q, link, first] of [
     ["payuot", "Did you mean payout?", "payout-4"],
-    ["customer = 1071", "Search everywhere for 1071", "order-48182"],
+    ["customer = C_1071", "Search everywhere for C_1071", "order-48182"],
   ] as const) {
     await page.getByRole("searchbox").fill(q);
     await page.getByRole("link", { name: link }).click();
