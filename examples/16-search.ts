@@ -7,6 +7,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { type RunsAnswer, serve } from "raftwork/server";
 
 interface Order {
   readonly customer: string;
@@ -58,6 +59,12 @@ await show("large", largeOrders);
 await show("from 10 to 80", { attributes: { cents: { from: 1000, below: 8000 } } });
 await show("shipped", { status: "completed", attributes: { stage: "shipped" } });
 console.log("by stage:", await runtime.countRuns({}, { by: { attribute: "stage" } }));
+
+// The HTTP API, the command line and the dashboard also search for plain text.
+const { url } = await serve(runtime, { port: 0 });
+const found = (await (await fetch(`${url}api/v1/runs?q=EVE`)).json()) as RunsAnswer;
+for (const { workflowId, match } of found.runs)
+  console.log(`"EVE": ${workflowId}, in ${match?.name}`);
 
 await runtime.close();
 await rm(dataDir, { recursive: true });

@@ -162,6 +162,7 @@ test("16: orders are searched and counted by their attributes", async () => {
     "from 10 to 80: order-3, order-1",
     "shipped: order-4, order-1",
     "by stage: { 'checked by hand': 2, shipped: 2 }",
+    '"EVE": order-4, in customer',
   ]);
 });
 

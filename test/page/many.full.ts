@@ -65,6 +65,9 @@ test(`${RUNS} runs: the list scrolls, and finds any of them`, async () => {
   await page.getByRole("button", { name: "Clear" }).click();
   await page.getByRole("searchbox").fill("note-77777");
   await page.locator(".row", { hasText: "note-77777" }).waitFor();
+  // The run is far beyond the first 20,000, and this is the middle of its id.
+  await page.getByRole("searchbox").fill("E-12345");
+  await page.locator(".row", { hasText: "note-12345" }).waitFor();
   await page.context().close();
 });
 
