@@ -8,7 +8,9 @@ import { dirname, join } from "node:path";
 import type { EncryptionOptions } from "raftwork";
 import * as raftwork from "raftwork";
 import { durable } from "raftwork/ai";
+import { type RunAnswer, serve } from "raftwork/server";
 import { expect, onTestFailed, test } from "vitest";
+import { got } from "../server/support/served.ts";
 import { ringOf } from "../support/encrypted-files.ts";
 import { RELEASES, recorded, scratchDirectory } from "./releases.ts";
 
@@ -110,4 +112,27 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
   // Only steps that had not completed run on both sides of the kill.
   const repeated = scenario.executed().filter((step) => expected.executedBeforeKill.includes(step));
   expect(repeated).toEqual(["interrupted hangs", "retries flaky"]);
+});
+
+test("the server shows the runs of 39a055e, with all of their children", async () => {
+  const options = {
+    dataDir: await unpack("39a055e"),
+    nodeId: "recorded",
+    logLevel: "silent",
+  } as const;
+  await using runtime = await raftwork.WorkflowRuntime.open(options);
+  const { url } = await serve(runtime, { port: 0 });
+  let children = 0;
+  for (const { workflowId, runNumber } of (await runtime.listRuns()).runs) {
+    const path = `${url}api/v1/runs/${encodeURIComponent(workflowId)}`;
+    const run = await got<RunAnswer>(`${path}?run=${runNumber}&shape=true`);
+    const history = await got(`${path}/history?run=${runNumber}&stacks=true`);
+    expect([run.status, history.status, run.body.children.length]).toEqual([
+      200,
+      200,
+      run.body.childCount,
+    ]);
+    children += run.body.childCount;
+  }
+  expect(children).toBeGreaterThan(0);
 });
