@@ -58,6 +58,8 @@ interface CountsRequest extends SearchRequest {
   readonly by?: string | undefined;
 }
 
+/** Longest time for which runs are counted, in ms. */
+const COUNT_MS_MAX = 5 * 60_000;
 /** Maximum number of pending operations in a row. */
 const PENDING_MAX = 8;
 /** Histories that are read together are also decoded together, which holds the main thread. */
@@ -116,10 +118,11 @@ export async function countRows(
   const { filter, abortSignal } = request;
   const by = groupingOf(request.by);
   const conditions = withSearch(runConditions("the query", filter), request);
-  const counts = await node.core.group.calls.count(
-    { conditions, by },
-    { ...node.bounds(), abortSignal },
-  );
+  const { calls } = node.core.group;
+  // Only the wait for a majority has the usual timeout. A count that is merely slow must not be reported as a lost quorum.
+  await calls.readMachine({ ...node.bounds(), abortSignal }, () => null);
+  const bounds = { timeoutMs: COUNT_MS_MAX, abortSignal, isLocal: true };
+  const counts = await calls.count({ conditions, by }, bounds);
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
