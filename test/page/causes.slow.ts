@@ -49,6 +49,7 @@ task(shop, "repair 80 alike", { clicks: 2, prepare: failAgain }, async (user) =>
   // Reports of earlier rounds are below this one.
   const report = page.locator(".report").first();
   await report.getByText("78 completed, 2 failed again").waitFor();
+  await page.locator(".report:focus").waitFor();
   expect(billing.peak).toBeLessThanOrEqual(10);
 
   if (round > 0) return;

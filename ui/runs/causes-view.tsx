@@ -122,13 +122,18 @@ function Cause({ cause, onRepair }: { cause: CauseAnswer; onRepair: () => void }
 function RepairDialog({ cause, onClose }: { cause: CauseAnswer; onClose: () => void }) {
   const action = repairOf(cause) ?? "retry";
   const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
+  const isStarted = useSignal(false);
+  const submit = async (): Promise<void> => {
+    await repair(cause.id, action);
+    isStarted.value = true;
+  };
+  const close = (): void => {
+    onClose();
+    // The report may be out of view, and the button that had the focus disappears with its cause.
+    if (isStarted.peek()) document.querySelector<HTMLElement>(".report")?.focus();
+  };
   return (
-    <Dialog
-      title={`${label}?`}
-      verb={label}
-      onSubmit={() => repair(cause.id, action)}
-      onClose={onClose}
-    >
+    <Dialog title={`${label}?`} verb={label} onSubmit={submit} onClose={close}>
       <p class="quoted-cause">
         <b>{causePlace(cause)}</b>
         {cause.error}
@@ -154,7 +159,7 @@ function Report({ bulk }: { readonly bulk: BulkAnswer }) {
   const outcomes = bulkOutcomes(bulk).join(", ");
   const isBad = failedAgain + refused > 0;
   return (
-    <div class="report">
+    <div class="report" tabIndex={-1}>
       <StatusIcon mark={!isOver ? "works" : isBad ? "look" : running > 0 ? "waits" : "done"} />
       <p role="status">
         <b>{bulkTitle(bulk)}</b> <span class="hint">at {clockText(startedAt)}</span>
