@@ -98,20 +98,26 @@ export async function listSchedules(
 ): Promise<SchedulePage> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
   const { runs, nextCursor } = await host.listRuns(filter, page);
-  let turn = Promise.resolve();
-  const found = await Promise.all(
-    runs.map(async ({ workflowId }, at) => {
-      // Describing a schedule replays its run. With `pause`, only a few are started in each pass of the event loop.
-      if (at % DESCRIBED_AT_ONCE === 0) turn = turn.then(pause);
-      await turn;
-      const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
-      return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
-        // It has been deleted meanwhile.
-        if (error instanceof ScheduleNotFoundError) return null;
-        throw error;
-      });
-    }),
-  );
+  const describe = ({
+    workflowId,
+  }: {
+    workflowId: string;
+  }): Promise<ScheduleDescription | null> => {
+    const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
+    return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
+      // It has been deleted meanwhile.
+      if (error instanceof ScheduleNotFoundError) return null;
+      throw error;
+    });
+  };
+  // Describing a schedule replays its run. With `pause`, other work runs after every few.
+  const atOnce = pause === undefined ? runs.length : DESCRIBED_AT_ONCE;
+  const found: (ScheduleDescription | null)[] = [];
+  while (found.length < runs.length) {
+    const next = runs.slice(found.length, found.length + atOnce);
+    found.push(...(await Promise.all(next.map(describe))));
+    await pause?.();
+  }
   return { schedules: found.filter((one) => one !== null), nextCursor };
 }
 
