@@ -11,7 +11,7 @@ import type { Page } from "playwright-core";
 import { serve } from "raftwork/server";
 import { openBrowser } from "./browser.ts";
 import { research } from "./office.ts";
-import { openShop, orderOf, place } from "./shop.ts";
+import { fillShop, openShop, orderOf, place } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
 
 const PACE_MS = 300;
@@ -48,7 +48,7 @@ async function firstFailure(workflowId: string): Promise<number> {
 
 async function take(picture: Picture): Promise<void> {
   const { name, address, isPhone, sign, prepare } = picture;
-  const viewport = isPhone ? { width: 390, height: 844 } : { width: 1440, height: 900 };
+  const viewport = isPhone ? { width: 390, height: 844 } : { width: 1440, height: 960 };
   const context = await browser.newContext({ viewport, deviceScaleFactor: 1.5 });
   const page = await context.newPage();
   await page.goto(server.url + address);
@@ -85,7 +85,7 @@ await take({
 await take({ name: "dashboard-graph", address: "?run=catalogue-spring", sign: ".graph button" });
 await take({
   name: "dashboard-marks",
-  address: "?run=order-48209",
+  address: "?run=order-48209&show=failed",
   sign: ".timeline .line",
   prepare: markFailed,
 });
@@ -105,6 +105,9 @@ await take({
   sign: ".steps li",
 });
 await take({ name: "dashboard-cluster", address: "?page=cluster", sign: ".chart canvas" });
+
+await fillShop(runtime, 1000);
+await take({ name: "dashboard-causes", address: "", sign: ".timeline .line" });
 
 await browser.close();
 await server.close();

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
 import { freePorts } from "../processes/started-node.ts";
-import { shopWorkflows } from "./shop.ts";
+import { busyShopWorkflows } from "./shop.ts";
 
 const NODES = ["amber", "birch", "cedar"];
 
@@ -17,7 +17,7 @@ export async function openThreeNodes(
     WorkflowRuntime.open({
       dataDir: join(directory, nodeId),
       nodeId,
-      workflows: shopWorkflows(paceMs),
+      workflows: busyShopWorkflows(paceMs),
       logLevel: "silent",
       listen: { host: "127.0.0.1", port: ports[at] ?? 0 },
       cluster: { initialNodes },
