@@ -183,7 +183,10 @@ test("runs that are out of attempts are retried, and reported if they fail again
   for (const at of [1, 2]) {
     await served.runtime.startWorkflow(stubborn, `line ${at} is busy`, { workflowId: `s-${at}` });
   }
-  await expect.poll(() => causesOf(served)).toMatchObject([{ reason: "paused", count: 2 }]);
+  // A run is paused a moment before its last attempt is recorded.
+  await expect
+    .poll(() => causesOf(served))
+    .toMatchObject([{ reason: "paused", error: "Error: line … is busy", count: 2 }]);
   await expect.poll(await repair(served, "fork")).toMatchObject({ isOver: true, skipped: 2 });
   fixed.add("line 1 is busy");
   const report = await repair(served, "retry");
