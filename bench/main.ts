@@ -17,7 +17,6 @@ import { withNode } from "./node.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
-import { measureSearch } from "./search.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
 
@@ -35,7 +34,6 @@ Benchmarks (default: --workload L1 --nodes 1):
   --opening 10000                             opening a node with that many runs
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
-  --search 100000                             searching that many runs in the dashboard
   --dashboard 100000                          all requests of the dashboard to a node with that many runs
   --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
@@ -67,7 +65,6 @@ const { values, positionals } = parseArgs({
     opening: { type: "string" },
     loading: { type: "string" },
     page: { type: "string" },
-    search: { type: "string" },
     dashboard: { type: "string" },
     backup: { type: "string" },
     counts: { type: "boolean" },
@@ -141,7 +138,6 @@ const SIZED = [
   { option: "opening", min: 1, measure: measureOpening },
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
-  { option: "search", min: 1000, measure: measureSearch },
   { option: "dashboard", min: 100, measure: measureDashboard },
   { option: "backup", min: 1, measure: measureBackup },
 ] as const;
