@@ -104,7 +104,7 @@ function balancer(inside: ClusterRuntime): Fetch {
 function appOf(node: ServedNode): ServerApp {
   const checked = checkServeOptions({ listen: false, auth: { anonymous: "operate" } });
   const access = new Access({ ...checked, tokens: null });
-  const unused = { metrics: { answered: () => {} }, figures: {}, page: null };
+  const unused = { metrics: { answered: () => {} }, figures: { stepsOf: () => [] }, page: null };
   const repairs = { causes: new Causes(node), bulk: new BulkOperations() };
   const parts = { ...unused, node, access, routes: ROUTES, audit: silentLogger, basePath: "/" };
   return new ServerApp({ ...parts, ...repairs } as unknown as ServerAppOptions);
