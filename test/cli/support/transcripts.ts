@@ -16,7 +16,7 @@ const CHANGING: ReadonlyArray<readonly [RegExp, string]> = [
   [/"asOf":\{[^}]*\}/g, '"asOf":…'],
   [/\b1\d{12}\b/g, "TIME"],
   [/"(medianMs|highMs|totalMs)":\d+/g, '"$1":N'],
-  [/(?<=\.ts:)\d+/g, "LINE"],
+  [/(?<=\.slow\.ts:)\d+/g, "LINE"],
   [/"historyBytes":\d+/g, '"historyBytes":N'],
   [/"(clusterId|term)":("[^"]*"|\d+)/g, '"$1":…'],
   [/http:\/\/127\.0\.0\.1:\d+/g, "http://SERVER"],
