@@ -111,7 +111,7 @@ async function undefinedNotes(client: ApiClient, queue: QueueAnswer): Promise<st
 
 async function warnIfUndefined(client: ApiClient, name: string): Promise<void> {
   // The change is done, so a failure of this read must not fail the command.
-  const queue = await client.request<QueueAnswer>(pathOf("queues", name)).catch(() => null);
-  const notes = queue === null ? [] : await undefinedNotes(client, queue);
+  const queue = await client.request<QueueAnswer>(pathOf("queues", name)).catch(() => undefined);
+  const notes = queue === undefined ? [] : await undefinedNotes(client, queue);
   for (const note of notes) process.stderr.write(`${note}\n`);
 }

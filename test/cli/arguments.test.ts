@@ -85,8 +85,11 @@ test("a queue may have any name", async () => {
   for (const name of ["~mail", "..", "a/b"]) await pauseQueue("pause", name, { url });
   expect(asked).toEqual([
     "/api/v1/queues/~fm1haWw/pause",
+    "/api/v1/queues/~fm1haWw",
     "/api/v1/queues/~Li4/pause",
+    "/api/v1/queues/~Li4",
     "/api/v1/queues/a%2Fb/pause",
+    "/api/v1/queues/a%2Fb",
   ]);
 });
 
