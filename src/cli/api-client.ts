@@ -285,8 +285,17 @@ function checkReply(reply: Reply, hasConsistencyFlag: boolean): Reply {
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
   const text = isUnknown
     ? "This node runs an older version that does not support the command"
-    : detail.replace(FLAG_IN_QUERY, "Expected --$1 ");
+    : inCommandWords(code, detail);
   throw new CommandError(`${text} (${code})${lines.join("")}`, isUnknown ? EXIT.refused : exitCode);
+}
+
+/** On the command line, a workflow is a definition and a parameter is a flag. */
+function inCommandWords(code: string, detail: string): string {
+  if (code !== "ERR_WORKFLOW_NOT_FOUND") return detail.replace(FLAG_IN_QUERY, "Expected --$1 ");
+  return detail.replace(
+    /no workflow (".*")(?: run (\d+))?$/su,
+    (_, id: string, run?: string) => `no run ${run === undefined ? id : `${run} of ${id}`}`,
+  );
 }
 
 async function tokenOf(file: string): Promise<string> {

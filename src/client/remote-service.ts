@@ -495,7 +495,7 @@ function checked(reply: Reply, accept: string): Reply {
   // A failure is cut at 16 KiB; the problem has the whole message and all issues.
   const advice =
     status === 401 ? "; pass one from `raftwork token create` to connect({ token })" : "";
-  const error = errorOf(failureFrom({ ...failure, message: failure.message + advice }));
+  const error = errorOf(failureFrom({ ...failure, message: detail + advice }));
   const own = NOT_REVIVED.find(({ name }) => name === error.name);
   if (own !== undefined) Object.setPrototypeOf(error, own.prototype);
   throw Object.assign(error, issues && { issues });

@@ -12,7 +12,6 @@ import {
   PayloadTooLargeError,
   RaftworkError,
   ValidationError,
-  WorkflowNotFoundError,
 } from "../errors/index.ts";
 import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
@@ -409,15 +408,7 @@ function problemOf(error: unknown): ProblemAnswer {
     const detail = "Internal server error; see the node's log";
     return problem({ status: 500, code: "ERR_INTERNAL", detail, retryable: false });
   }
-  const { code, message, retryable } = error;
-  // To callers of the API, a workflow is a definition. The error's own text stays, because workflow code sees it again in replays.
-  const isRun = error instanceof WorkflowNotFoundError;
-  const detail = isRun
-    ? message.replace(
-        /no workflow (".*")(?: run (\d+))?$/su,
-        (_, id, run) => `no run ${run === undefined ? id : `${run} of ${id}`}`,
-      )
-    : message;
+  const { code, message: detail, retryable } = error;
   const status =
     error instanceof RequestRefusedError ? error.status : (STATUS_BY_CODE.get(code) ?? 500);
   const known = problem({ status, code, detail, retryable });
