@@ -20,6 +20,8 @@ function expectSameBytes(wire: raftwork.Command.$Properties): void {
 test("encodes every command like protobufjs", () => {
   fc.assert(
     fc.property(command, (given) => {
+      // A step's value has an encoder of its own, which wire-formats.test.ts covers.
+      fc.pre(given.type !== "Checkpoint" || given.outcome.type !== "value");
       const encoded = encodeCommand(given);
       expect(hex(encoded)).toBe(
         hex(raftwork.Command.encode(raftwork.Command.decode(encoded)).finish()),
