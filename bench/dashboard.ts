@@ -7,6 +7,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { defineQueue, defineWorkflow, WorkflowRuntime } from "raftwork";
 import { type BulkAnswer, type CausesAnswer, serve } from "raftwork/server";
 import type { Figure } from "./figures.ts";
@@ -169,6 +171,10 @@ async function measure(runtime: WorkflowRuntime, { runs, send }: Requests): Prom
   };
   // The node first resumes its open runs, which is not the dashboard's work.
   while (await isBusy()) await delay(100);
+  // Nor is the garbage of the node that wrote the runs in this process.
+  setFlagsFromString("--expose-gc");
+  (runInNewContext("gc") as () => void)();
+  await delay(1000);
   for (const [name, path] of Object.entries(readsOf(runs))) await timed(name, () => send(path));
   const { causes } = await timed("causes", () => send<CausesAnswer>("/causes"));
   const covered = causes.reduce((sum, { count }) => sum + count, 0);
