@@ -24,7 +24,7 @@ const MEASURED =
   /^(endurance|fuzz|util)\/|^packages\/resident-bytes\.|^runtime\/(bulk|many-runs|sleepers|waiting-starts)\./;
 /** Slow tests with real processes, disks and clocks. They spend much of their time waiting. */
 const REAL =
-  /^(ai|cli|crash|examples|gen|packages|page|processes|released|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
+  /^(ai|cli|crash|examples|gen|packages|page|postgres|processes|released|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
 /** A slow test that counts the objects of its process. */
 const COUNTING = "cluster/ancestors-graft.test.ts";
 
@@ -60,6 +60,7 @@ export default defineConfig({
       "raftwork/ai": fileURLToPath(new URL("./src/ai/index.ts", import.meta.url)),
       "raftwork/client": fileURLToPath(new URL("./src/client/index.ts", import.meta.url)),
       "raftwork/config": fileURLToPath(new URL("./src/config/index.ts", import.meta.url)),
+      "raftwork/postgres": fileURLToPath(new URL("./src/postgres/index.ts", import.meta.url)),
       "raftwork/server": fileURLToPath(new URL("./src/server/index.ts", import.meta.url)),
       "raftwork/testing": fileURLToPath(new URL("./src/testing/index.ts", import.meta.url)),
       raftwork: fileURLToPath(new URL("./src/index.ts", import.meta.url)),

@@ -32,6 +32,7 @@ declarations({
     ["server", "server/index.d.ts"],
     ["client", "client/index.d.ts"],
     ["ai", "ai/index.d.ts", ["ai"]],
+    ["postgres", "postgres/index.d.ts"],
   ],
 });
 

@@ -17,6 +17,7 @@ const BUNDLES = [
       server: "src/server/index.ts",
       client: "src/client/index.ts",
       ai: "src/ai/index.ts",
+      postgres: "src/postgres/index.ts",
       cli: "src/cli/main.ts",
     },
     chunk: "raftwork",
@@ -62,7 +63,7 @@ export async function bundle(root) {
           {
             name: chunk,
             minShareCount: 2,
-            test: /src\/(?!(config|server|cli|client|testing|cluster|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
+            test: /src\/(?!(config|server|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
           },
         ],
       },

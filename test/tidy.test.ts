@@ -32,13 +32,14 @@ const LAYERS: Readonly<Record<string, number>> = {
   commands: 4,
   cluster: 5,
   runtime: 6,
-  server: 7,
-  config: 7,
-  testing: 7,
-  ai: 7,
-  client: 8,
-  cli: 9,
-  index: 10,
+  postgres: 7,
+  server: 8,
+  config: 8,
+  testing: 8,
+  ai: 8,
+  client: 9,
+  cli: 10,
+  index: 11,
 };
 /** Rooms of a folder, from the lowest to the highest; "" is the folder itself. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {

@@ -10,5 +10,6 @@ export {
 } from "./base.ts";
 export * from "./calls.ts";
 export * from "./cluster.ts";
+export * from "./database.ts";
 export * from "./storage.ts";
 export * from "./workflows.ts";

@@ -1,0 +1,45 @@
+/** Errors of PostgreSQL as a log, and of transactions in steps. No message contains a password. */
+import { RaftworkError } from "./base.ts";
+
+/** The database cannot be reached, or cannot serve requests at the moment. */
+export class DatabaseUnavailableError extends RaftworkError {
+  readonly code = "ERR_DATABASE_UNAVAILABLE";
+  readonly retryable = true;
+
+  constructor({ database, reason, cause }: { database: string; reason: string; cause?: unknown }) {
+    super(`The database ${database} is unavailable: ${reason}`, cause ? { cause } : {});
+  }
+}
+
+/** The database refused the login, or the user is missing a privilege. */
+export class DatabaseAccessDeniedError extends RaftworkError {
+  readonly code = "ERR_DATABASE_ACCESS_DENIED";
+  readonly retryable = false;
+
+  constructor({ database, reason, cause }: { database: string; reason: string; cause?: unknown }) {
+    super(`The database ${database} denied access: ${reason}`, cause ? { cause } : {});
+  }
+}
+
+/** The tables in the database are of another version, or do not match the options. Nothing was changed. */
+export class DatabaseMismatchError extends RaftworkError {
+  readonly code = "ERR_DATABASE_MISMATCH";
+  readonly retryable = false;
+
+  constructor({ database, reason }: { database: string; reason: string }) {
+    super(`The database ${database} cannot be used: ${reason}`);
+  }
+}
+
+/** The database no longer has commits that it had acknowledged, for example after a failover to a standby that was behind. */
+export class DatabaseLostCommitsError extends RaftworkError {
+  readonly code = "ERR_DATABASE_LOST_COMMITS";
+  readonly retryable = false;
+
+  constructor({ database, reason }: { database: string; reason: string }) {
+    super(
+      `The database ${database} has lost commits: ${reason}. Stop all nodes, then either recover ` +
+        "the database, or start them again to continue from what it has, which repeats the lost steps",
+    );
+  }
+}

@@ -1,0 +1,120 @@
+/** Starts real PostgreSQL servers for tests, each with its own directory and a free port on loopback. */
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import pg from "pg";
+import { expect } from "vitest";
+
+const INSTALLED = "/usr/lib/postgresql";
+
+/** Returns the path of one of PostgreSQL's programs. */
+export function postgresProgram(name: string): string {
+  const majors = existsSync(INSTALLED) ? readdirSync(INSTALLED) : [];
+  const path = majors
+    .toSorted((one, other) => Number(other) - Number(one))
+    .map((major) => join(INSTALLED, major, "bin", name))
+    .find((candidate) => existsSync(candidate));
+  if (path === undefined) throw new Error("PostgreSQL is missing: apt-get install postgresql");
+  return path;
+}
+
+/** Options for a child process. PostgreSQL and PgBouncer refuse to run as root. */
+export function unprivileged(): { cwd: string; uid?: number; gid?: number } {
+  const id = (flag: string): number => Number(execFileSync("id", [flag, "postgres"]));
+  return { cwd: tmpdir(), ...(process.getuid?.() === 0 && { uid: id("-u"), gid: id("-g") }) };
+}
+
+/** Creates a temporary directory that belongs to the user of {@link unprivileged}. */
+export function serverDirectory(): string {
+  const directory = mkdtempSync(join(tmpdir(), "raftwork-postgres-"));
+  const { uid, gid } = unprivileged();
+  if (uid !== undefined && gid !== undefined) chownSync(directory, uid, gid);
+  return directory;
+}
+
+/** Returns a port on loopback that is free at the moment. */
+export async function freePort(): Promise<number> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return port;
+}
+
+/** Runs statements on a connection of their own, and returns the rows. */
+export async function query(url: string, text: string, values?: unknown[]): Promise<any[]> {
+  const client = new pg.Client(url);
+  client.on("error", () => undefined);
+  await client.connect();
+  try {
+    return (await client.query(text, values)).rows;
+  } finally {
+    await client.end();
+  }
+}
+
+/** A server whose superuser `test` needs no password. */
+export class PostgresServer implements AsyncDisposable {
+  readonly directory: string;
+  readonly port: number;
+  readonly #settings: Record<string, string>;
+  #process: ChildProcess | null = null;
+  #databases = 0;
+
+  constructor(directory: string, port: number, settings: Record<string, string> = {}) {
+    this.directory = directory;
+    this.port = port;
+    this.#settings = settings;
+  }
+
+  /** Creates a server and starts it. */
+  static async start(settings: Record<string, string> = {}): Promise<PostgresServer> {
+    const directory = serverDirectory();
+    const flags = ["-U", "test", "-A", "trust", "-E", "UTF8", "--no-sync", directory];
+    await promisify(execFile)(postgresProgram("initdb"), flags, unprivileged());
+    const server = new PostgresServer(directory, await freePort(), settings);
+    await server.start();
+    return server;
+  }
+
+  url(database = "postgres"): string {
+    return `postgres://test@127.0.0.1:${this.port}/${database}`;
+  }
+
+  /** Creates an empty database and returns its URL. */
+  async createDatabase(): Promise<string> {
+    this.#databases += 1;
+    const name = `test_${this.#databases}`;
+    await query(this.url(), `create database ${name}`);
+    return this.url(name);
+  }
+
+  /** Starts the server and resolves when it accepts connections. */
+  async start(): Promise<void> {
+    const own = { port: this.port, listen_addresses: "127.0.0.1", unix_socket_directories: "" };
+    const settings = Object.entries({ ...own, ...this.#settings });
+    const flags = settings.flatMap(([name, value]) => ["-c", `${name}=${value}`]);
+    const options = { ...unprivileged(), stdio: "ignore" } as const;
+    this.#process = spawn(postgresProgram("postgres"), ["-D", this.directory, ...flags], options);
+    await expect.poll(() => query(this.url(), "select 1")).toHaveLength(1);
+  }
+
+  /** Ends the server without a checkpoint, as `pg_ctl stop -m immediate` does. The next start recovers as after a crash. */
+  async kill(): Promise<void> {
+    const child = this.#process;
+    this.#process = null;
+    if (child === null || child.exitCode !== null || child.signalCode !== null) return;
+    const exited = once(child, "exit");
+    child.kill("SIGQUIT");
+    await exited;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    rmSync(this.directory, { recursive: true, force: true });
+  }
+}
