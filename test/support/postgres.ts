@@ -7,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import pg from "pg";
-import { expect } from "vitest";
+import { vi } from "vitest";
+import { EVENTUALLY } from "./waiting.ts";
 
 const INSTALLED = "/usr/lib/postgresql";
 
@@ -100,7 +101,7 @@ export class PostgresServer implements AsyncDisposable {
     const flags = settings.flatMap(([name, value]) => ["-c", `${name}=${value}`]);
     const options = { ...unprivileged(), stdio: "ignore" } as const;
     this.#process = spawn(postgresProgram("postgres"), ["-D", this.directory, ...flags], options);
-    await expect.poll(() => query(this.url(), "select 1")).toHaveLength(1);
+    await vi.waitFor(() => query(this.url(), "select 1"), EVENTUALLY);
   }
 
   /** Ends the server without a checkpoint, as `pg_ctl stop -m immediate` does. The next start recovers as after a crash. */
