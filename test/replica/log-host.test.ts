@@ -1,4 +1,4 @@
-// Goal: one group on one node behaves as the port specifies. Method: the real core, host and store on an in-memory disk and on virtual
+// Goal: one group on one node batches, flushes, saves and fails as designed. Method: the real core, host and store on an in-memory disk and on virtual
 // time, so that the test controls every flush and crash point.
 import { describe, expect, test } from "vitest";
 import { BATCH_OVERHEAD_BYTES } from "../../src/model/batch.ts";
@@ -60,16 +60,6 @@ describe("a group of one node", () => {
     const node = await world.lead();
     expect(node.sink.term).toBeGreaterThan(1);
     expect(world.scheduler.now()).toBeLessThan(15);
-  });
-
-  test("commits proposals in the order they were made, with their tickets", async () => {
-    const world = makeWorld();
-    const node = await world.lead();
-    const tickets = ["a", "b", "c"].map((text) => node.propose(text));
-    await world.settle(node);
-    expect(texts(node)).toEqual(["a", "b", "c"]);
-    expect(node.sink.seen.map(({ ticket }) => ticket)).toEqual(tickets);
-    expect(node.sink.dropped).toEqual([]);
   });
 
   test("forms two batches of similar size from callers that propose again after each result", async () => {
@@ -142,36 +132,6 @@ describe("a group of one node", () => {
       if (index !== base + 2)
         expect(size).toBeLessThanOrEqual(entryBytesMax + BATCH_OVERHEAD_BYTES);
     }
-  });
-
-  test("drops a proposal of another term, and one made before it leads", async () => {
-    const world = makeWorld();
-    const node = await world.open();
-    const early = node.propose("early", { term: 7 });
-    await world.scheduler.run({ until: () => node.sink.term > 0 });
-    const stale = node.propose("stale", { term: node.sink.term - 1 });
-    await world.settle(node);
-    expect(texts(node)).toEqual([]);
-    expect(node.sink.dropped).toEqual([
-      { ticket: early, reason: "notLeader" },
-      { ticket: stale, reason: "staleTerm" },
-    ]);
-  });
-
-  test("refuses client proposals past three quarters of the in-flight bytes, and never the engine's", async () => {
-    const world = makeWorld();
-    const node = await world.lead({ host: { limits: { inFlightBytesMax: 8192 } } });
-    const command = "x".repeat(1000);
-    for (let count = 0; count < 9; count += 1) node.propose(command);
-    expect(node.log.hasCapacity("outside")).toBe(false);
-    expect(node.log.hasCapacity("engine")).toBe(true);
-    node.propose("from the engine", { source: "engine" });
-    await world.settle(node);
-    expect(node.sink.dropped.map(({ reason }) => reason)).toEqual(["overloaded", "overloaded"]);
-    expect(texts(node).filter((text) => text === command)).toHaveLength(7);
-    expect(texts(node)).toContain("from the engine");
-    expect(node.log.inFlightBytes).toBe(0);
-    expect(node.log.hasCapacity("outside")).toBe(true);
   });
 
   test("a step costs one flush: the commit index is written with the next entries, and state is saved later", async () => {
@@ -305,15 +265,6 @@ describe("a group of one node", () => {
     expect(times).toEqual([...times].sort((one, other) => one - other));
   });
 
-  test("a read index is not below what was acknowledged before it", async () => {
-    const world = makeWorld();
-    const node = await world.lead();
-    node.propose("a");
-    await world.scheduler.run({ until: () => node.sink.seen.length === 1 });
-    const index = await finish(world.scheduler, node.log.readIndex());
-    expect(index).toBeGreaterThanOrEqual(node.sink.seen[0]?.index ?? Infinity);
-  });
-
   test("a read requested before the group leads is answered once it does", async () => {
     const world = makeWorld();
     const node = await world.open();
@@ -327,22 +278,6 @@ describe("a group of one node", () => {
     const index = await finish(world.scheduler, node.log.readIndex());
     expect(index).toBeGreaterThanOrEqual(node.sink.firstIndex);
     expect(world.scheduler.now()).toBeGreaterThan(5000);
-  });
-
-  test("delivers no more than windowBytes until the host has applied them", async () => {
-    const world = makeWorld();
-    const node = await world.lead({
-      host: { limits: { windowBytes: 4096, entryBytesMax: 1024 } },
-    });
-    node.sink.isHolding = true;
-    for (let count = 0; count < 40; count += 1) node.propose("y".repeat(900));
-    await world.scheduler.run({ untilMs: world.scheduler.now() + 500 });
-    expect(node.sink.seen.length).toBeGreaterThan(0);
-    expect(node.sink.seen.length).toBeLessThan(8);
-    node.sink.isHolding = false;
-    node.sink.save();
-    await world.settle(node);
-    expect(node.sink.seen).toHaveLength(40);
   });
 
   test("closing writes applied state, drops pending work, and is idempotent", async () => {

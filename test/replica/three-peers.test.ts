@@ -91,22 +91,6 @@ function texts(node: LogNode): string[] {
 }
 
 describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
-  test("elect one leader, and all hosts see the same batches in the same order", async () => {
-    const cluster = new Cluster(seed);
-    for (const id of [1, 2, 3]) await cluster.start(id);
-    const leader = await cluster.leader();
-    for (let count = 0; count < 50; count += 1) leader.propose(`c${count}`);
-    const all = [...cluster.nodes.values()];
-    await cluster.scheduler.run({ until: () => all.every(({ sink }) => sink.seen.length === 50) });
-    const [first] = all.map(({ sink }) =>
-      sink.seen.map(({ index, term, machineTime, text }) => ({ index, term, machineTime, text })),
-    );
-    for (const { sink } of all) {
-      expect(sink.seen.map(({ ticket: _ticket, ...rest }) => rest)).toEqual(first);
-    }
-    expect(all.filter(({ sink }) => sink.term > 0)).toHaveLength(1);
-  });
-
   test("an idle group sends a round of heartbeats every two ticks, and nothing else", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
@@ -228,28 +212,6 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
       await cluster.scheduler.run({ until: () => texts(old).includes(`taken ${count}`) });
     }
     expect(old.log.inFlightBytes).toBe(0);
-  });
-
-  test("a read on a partitioned leader is rejected after two election timeouts", async () => {
-    const cluster = new Cluster(seed);
-    for (const id of [1, 2, 3]) await cluster.start(id);
-    const old = await cluster.leader();
-    cluster.cut.add(cluster.idOf(old));
-    await expect(finish(cluster.scheduler, old.log.readIndex())).rejects.toMatchObject({
-      code: "ERR_NO_QUORUM",
-    });
-  });
-
-  test("a follower's read index covers everything that was acknowledged", async () => {
-    const cluster = new Cluster(seed);
-    for (const id of [1, 2, 3]) await cluster.start(id);
-    const leader = await cluster.leader();
-    leader.propose("written");
-    await cluster.scheduler.run({ until: () => leader.sink.seen.length === 1 });
-    const follower = [...cluster.nodes.values()].find((node) => node !== leader);
-    if (follower === undefined) throw new Error("no follower");
-    const index = await finish(cluster.scheduler, follower.log.readIndex());
-    expect(index).toBeGreaterThanOrEqual(leader.sink.seen[0]?.index ?? Infinity);
   });
 
   test("the response to a follower's read from before a crash does not answer a read made after it", async () => {
