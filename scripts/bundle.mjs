@@ -63,7 +63,7 @@ export async function bundle(root) {
           {
             name: chunk,
             minShareCount: 2,
-            test: /src\/(?!(config|server|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
+            test: /src\/(?!(config|server|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/,
           },
         ],
       },

@@ -9,7 +9,7 @@ import { decodeForwarded, encodeGroupCall, METHODS } from "./messages.ts";
 
 /** A call to forward, with its dependencies. */
 interface LeaderCall {
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "call">;
   readonly logger: Logger;
   /** The encoded command. */
   readonly command: Uint8Array;
@@ -69,7 +69,7 @@ const STEP_MESSAGE_TIMEOUT_MS = 2000;
 export async function sendStepRequest(
   nodeId: string,
   message: { readonly method: StepMethod; readonly payload: Uint8Array },
-  { transport, logger }: { readonly transport: Transport; readonly logger: Logger },
+  { transport, logger }: Pick<LeaderCall, "transport" | "logger">,
 ): Promise<StepLinkAnswer> {
   const { method, payload } = message;
   try {

@@ -31,7 +31,7 @@ export interface PublisherOptions {
   /** Returns the workflows that this node can currently run. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: PublishingGroup;
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "call">;
   /** Returns the leader's node id, if it is known and remote. */
   readonly leaderNodeId: () => string | null;
   readonly scheduler: Scheduler;

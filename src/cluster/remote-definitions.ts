@@ -73,7 +73,7 @@ export interface PublishedGroup extends Pick<MemberGroup, "members"> {
 export interface RemoteRegistryOptions {
   readonly nodeId: string;
   readonly group: PublishedGroup;
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "call">;
   readonly scheduler: Scheduler;
   /** Whether a node can be reached now. */
   readonly isConnected: (nodeId: string) => boolean;

@@ -39,7 +39,7 @@ import {
 } from "./messages.ts";
 import { assertOwn, handlePublish } from "./publishing.ts";
 import { handleLeave, hasLeft, reachesQuorum } from "./removal.ts";
-import { handleTransfer } from "./transfer.ts";
+import { handleTransfer, type TransferParts } from "./transfer.ts";
 
 interface RequestHandlersOptions {
   readonly self: KnownNode;
@@ -107,7 +107,8 @@ export class RequestHandlers {
   /** Starts handling all other requests. */
   open(group: ClusterGroup, replica: Pick<Replica, "readIndex" | "status" | "steer">): void {
     const { transport, catalog, scheduler, self } = this.#options;
-    transport.handle(METHODS.prepare, (payload) => catalog.prepare(payload));
+    const handlers = groupHandlers({ nodeId: self.nodeId, group, replica, scheduler, catalog });
+    for (const [method, handler] of Object.entries(handlers)) transport.handle(method, handler);
     transport.handle(METHODS.join, async (payload, call) => {
       const request = JOIN_CODEC.decode(payload);
       assertCallerIs(request.nodeId, call);
@@ -117,22 +118,11 @@ export class RequestHandlers {
       const isHeard = (): Promise<boolean> => reachesQuorum(replica);
       return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, isHeard }));
     });
-    transport.handle(METHODS.transfer, async (payload) => {
-      const parts = { nodeId: self.nodeId, group, replica, scheduler };
-      return encodeTransferAnswer(await handleTransfer(TRANSFER_CODEC.decode(payload), parts));
-    });
     transport.handle(METHODS.publish, async (payload, { from }) => {
       const request = PUBLISH_CODEC.decode(payload);
       assertOwn(request, { from, clusterId: this.#identity().clusterId });
       return encodePublishAnswer(await handlePublish(request, group));
     });
-    transport.handle(METHODS.call, async (payload) => {
-      const { command } = decodeGroupCall(payload);
-      return encodeForwarded(await group.accept(command));
-    });
-    transport.handle(METHODS.steps, (payload) => group.steps.assigned(payload));
-    transport.handle(METHODS.stepReports, (payload) => group.steps.reported(payload));
-    transport.handle(METHODS.ask, (payload) => group.answer(payload));
   }
 
   #identity(): NonNullable<NodeStore["identity"]> {
@@ -156,6 +146,23 @@ export class RequestHandlers {
     logger.info({ nodeId: request.nodeId, outcome: answer.outcome }, "received a join request");
     return encodeJoinAnswer(answer);
   }
+}
+
+/** Returns the handlers that are the same with every log, by method. */
+export function groupHandlers(
+  parts: TransferParts & { readonly group: ClusterGroup; readonly catalog: Catalog },
+): Record<string, (payload: Uint8Array) => Promise<Uint8Array>> {
+  const { group, catalog } = parts;
+  return {
+    [METHODS.prepare]: (payload) => catalog.prepare(payload),
+    [METHODS.transfer]: async (payload) =>
+      encodeTransferAnswer(await handleTransfer(TRANSFER_CODEC.decode(payload), parts)),
+    [METHODS.call]: async (payload) =>
+      encodeForwarded(await group.accept(decodeGroupCall(payload).command)),
+    [METHODS.steps]: (payload) => group.steps.assigned(payload),
+    [METHODS.stepReports]: (payload) => group.steps.reported(payload),
+    [METHODS.ask]: (payload) => group.answer(payload),
+  };
 }
 
 interface JoinDependencies {

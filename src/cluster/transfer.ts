@@ -24,7 +24,7 @@ import {
 import { pause } from "./removal.ts";
 
 /** Dependencies of a transfer on the leader. */
-interface TransferParts {
+export interface TransferParts {
   readonly nodeId: string;
   readonly group: WatchedGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
@@ -33,7 +33,7 @@ interface TransferParts {
 
 /** Dependencies of a transfer requested on any node. */
 export interface TransferDependencies extends TransferParts {
-  readonly transport: Transport;
+  readonly transport: Pick<Transport, "call">;
   /** Returns the leader's node id, if it is known and remote. */
   readonly leaderNodeId: () => string | null;
   /** Aborted when the node closes, which ends the retries. */

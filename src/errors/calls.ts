@@ -109,12 +109,16 @@ export class NoQuorumError extends RaftworkError {
   readonly code = "ERR_NO_QUORUM";
   readonly retryable = true;
 
-  /** `found` describes what the group failed to do in time, if known. */
+  /** `found` describes what the group failed to do in time, if known. `database` names the database that has the log, if one does. */
   constructor({
     group,
     found = "has no leader that this node can reach",
-  }: { group: number; found?: string | undefined }) {
-    super(`Group ${group} ${found}; are a majority of its nodes running and connected?`);
+    database,
+  }: { group: number; found?: string | undefined; database?: string | undefined }) {
+    const question = database
+      ? `is the database ${database} reachable and writable?`
+      : "are a majority of its nodes running and connected?";
+    super(`Group ${group} ${found}; ${question}`);
   }
 }
 

@@ -39,7 +39,7 @@ export class DatabaseLostCommitsError extends RaftworkError {
   constructor({ database, reason }: { database: string; reason: string }) {
     super(
       `The database ${database} has lost commits: ${reason}. Stop all nodes, then either recover ` +
-        "the database, or start them again to continue from what it has, which repeats the lost steps",
+        "the database, or start them with empty data directories to continue from what it has, which repeats the lost steps",
     );
   }
 }

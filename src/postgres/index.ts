@@ -1,2 +1,2 @@
 /** `raftwork/postgres`: PostgreSQL as the log of a cluster, and steps that write to the user's own database exactly once. */
-export {};
+export { type PostgresLogOptions, postgresLog } from "./postgres-log.ts";

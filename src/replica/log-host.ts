@@ -67,7 +67,9 @@ export interface LogHostOptions {
 const CLOSING_WRITES_MAX = 8;
 
 /** Histogram buckets for flush durations, in seconds. */
-const FLUSH_SECONDS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5];
+export const FLUSH_SECONDS: readonly number[] = [
+  0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5,
+];
 
 /** Maximum consecutive passes over one replica before yielding to the event loop. */
 const PASSES_MAX = 8;

@@ -50,8 +50,8 @@ import { type CheckedOptions, checkOptions, type RuntimeOptions } from "./option
 
 export { saveBackup };
 
-/** The node that a restore creates. Open it with the same options. */
-export type RestoreOptions = Pick<RuntimeOptions, "dataDir" | "nodeId" | "encryption">;
+/** The node that a restore creates, or with `log` the database that it fills. Open it with the same options. */
+export type RestoreOptions = Pick<RuntimeOptions, "dataDir" | "nodeId" | "encryption" | "log">;
 
 /** Minimum increase of the term in a restore, for the elections of the old cluster since the backup. */
 const TERM_MARGIN = 10_000;
@@ -84,36 +84,47 @@ export async function* backupOf(
   }
 }
 
-/** Restores a backup. `confirm` is called before anything is written, and throws to prevent that. */
+/** Restores a backup. `confirm` is called before anything is written, and throws to prevent that. `database` is set for an external log. */
 export async function restore(
   file: string,
   options: RestoreOptions | undefined,
-  confirm?: (info: BackupInfo, node: Pick<CheckedOptions, "dataDir" | "nodeId">) => Promise<void>,
+  confirm?: (
+    info: BackupInfo,
+    node: Pick<CheckedOptions, "dataDir" | "nodeId"> & { readonly database?: string },
+  ) => Promise<void>,
 ): Promise<BackupInfo> {
-  const known = ["dataDir", "nodeId", "encryption"];
+  const known = ["dataDir", "nodeId", "encryption", "log"];
   const checked = checkOptions(optionsObject("restore", options, { known }), process.env);
-  const { dataDir, nodeId, logger } = checked;
+  const { dataDir, nodeId, logger, externalLog } = checked;
   const chunks = chunksOf(checkedPath(file));
   try {
     const reader = new BackupReader(chunks, file);
     const header = await reader.header();
     const { info } = header;
-    await expectRestorable(dataDir);
+    if (externalLog === null) await expectRestorable(dataDir);
     const { keys } = await openKeys(checked);
     const pages = reader.rows(header, await decryptionOf(header, keys, dataDir));
-    await confirm?.(info, checked);
     // Nodes that join take the first replica for the founder of their cluster.
     const node = { nodeId, replicaId: FIRST_REPLICA_ID, incarnation: 1, address: "" };
+    // Never the index of a new log, so that nodes that join get the state as a snapshot.
+    const index = info.index + 1;
+    // Fencing tokens contain the term.
+    const term = Math.max(info.term + TERM_MARGIN, Math.floor((Date.now() - TERM_EPOCH_MS) / 1000));
+    const rows = restoredRows(pages, heldRows({ backupTime: info.time }, node));
+    if (externalLog !== null) {
+      const confirmed = async (database: string) => confirm?.(info, { ...checked, database });
+      await externalLog.restore({ index, term, pages: rows }, confirmed);
+      return info;
+    }
+    await confirm?.(info, checked);
     const identity = { nodeId, incarnation: node.incarnation, clusterId: randomUUID() };
     await restoreDirectory(dataDir, {
       identity: { ...identity, formatVersion: RESTORED_FORMAT_VERSION },
       group: ONLY_GROUP,
       replicaId: node.replicaId,
-      // Never the index of a new log, so that nodes that join get the state as a snapshot.
-      index: info.index + 1,
-      // Fencing tokens contain the term.
-      term: Math.max(info.term + TERM_MARGIN, Math.floor((Date.now() - TERM_EPOCH_MS) / 1000)),
-      rows: restoredRows(pages, heldRows({ backupTime: info.time }, node)),
+      index,
+      term,
+      rows,
       encryption: keys && { keys, logger },
     }).catch((cause: unknown) => {
       if (cause instanceof RaftworkError && !(cause instanceof StorageFailedError)) throw cause;

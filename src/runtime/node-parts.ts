@@ -13,7 +13,7 @@ import type { CheckedOptions } from "./options.ts";
 import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
 /** Validated options plus the node's other dependencies. */
-type OwnParts = CheckedOptions &
+export type OwnParts = CheckedOptions &
   Omit<WorkflowSideOptions, keyof CheckedOptions | "events" | "guard">;
 
 /**
@@ -27,6 +27,7 @@ const ENCRYPTED_SAVE_WAIT_MS = 1000;
  * @throws {DataDirLockedError} @throws {StorageCorruptedError} @throws {InvalidArgumentError} for unusable TLS files.
  */
 export async function openCore(options: OwnParts): Promise<NodeCore> {
+  if (options.externalLog !== null) return options.externalLog.open(options);
   const discoveries = await openDiscoveries(options);
   const saveWaitMs = options.encryption === null ? undefined : ENCRYPTED_SAVE_WAIT_MS;
   const parts = { ...options, saveWaitMs, discoveries, onStopped: async () => discoveries?.end() };

@@ -38,6 +38,7 @@ import {
   literalNodeId,
   unquoted,
 } from "./host/option-expansion.ts";
+import { type ExternalLog, withExternalLog } from "./log-option.ts";
 import type { ExecutionOptions } from "./node-core.ts";
 
 /** How long ended runs are retained. A run is deleted when either limit is reached. */
@@ -57,6 +58,12 @@ export interface RuntimeOptions {
    * variable RAFTWORK_DATA_DIR
    */
   dataDir?: string | undefined;
+  /**
+   * Keeps the log in a database instead of the nodes' disks: `postgresLog({ url })` of `raftwork/postgres`. Then `dataDir` is an optional
+   * cache, and `nodeId` defaults to the host name with a random suffix.
+   * @defaultValue none: the log is embedded
+   */
+  log?: ExternalLog | undefined;
   /** Encrypts the values in the data directory, including existing ones. It cannot be turned off again. @defaultValue none */
   encryption?: EncryptionOptions | undefined;
   /** Workflows that this node can run. More can be registered later. */
@@ -176,7 +183,10 @@ export interface RuntimeOptions {
 /** {@link RuntimeOptions}, validated and with defaults filled in. */
 export interface CheckedOptions extends HostChoice {
   readonly nodeId: string;
+  /** "" for a node with an external log and no directory of its own. */
   readonly dataDir: string;
+  /** Null for the embedded log. */
+  readonly externalLog: ExternalLog | null;
   /** Null without encryption. */
   readonly encryption: CheckedEncryption | null;
   readonly workflows: readonly AnyWorkflow[];
@@ -210,6 +220,7 @@ const KEYS = {
   known: [
     "nodeId",
     "dataDir",
+    "log",
     "encryption",
     "workflows",
     "logger",
@@ -254,15 +265,20 @@ export function checkOptions(
   options: RuntimeOptions | undefined,
   environment: Readonly<Record<string, string | undefined>>,
 ): CheckedOptions {
-  const written = optionsObject("WorkflowRuntime.open", options, KEYS);
+  const known = optionsObject("WorkflowRuntime.open", options, KEYS);
+  const written = known.log === undefined ? known : withExternalLog(known);
   if (written.nodeId !== undefined) assertWellFormed(written.nodeId, "nodeId");
   const warnings: string[] = [];
-  const dataDir = checkDataDir(written.dataDir, environment, warnings);
-  const given = withStoredNodeId(written, dataDir, environment, warnings);
+  const { log: externalLog = null } = written;
+  const hasDataDir = written.dataDir !== undefined || Boolean(environment["RAFTWORK_DATA_DIR"]);
+  const isDiskless = externalLog !== null && !hasDataDir;
+  const dataDir = isDiskless ? "" : checkDataDir(written.dataDir, environment, warnings);
+  const given = externalLog ? written : withStoredNodeId(written, dataDir, environment, warnings);
   const logFormat = checkLogFormat(given, environment);
   return {
     nodeId: given.nodeId ?? "node-1",
     dataDir,
+    externalLog,
     encryption: checkEncryption(given.encryption),
     warnings,
     logFormat,

@@ -179,7 +179,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     const core = await untraced(checked.logger, () => openCore(own));
     const runtime = construct(partsOf(core, own));
     runtime.#clusterCa = options?.cluster?.tls?.ca ?? null;
-    runtime.#dataDir = resolve(checked.dataDir);
+    runtime.#dataDir = resolve(core.dataDir ?? checked.dataDir);
     runtime.#auditLogger = checked.auditLogger;
     runtime.#keepAlive();
     for (const signal of checked.closeOn) runtime.#closeOn(signal, checked.logger);

@@ -4,8 +4,12 @@
  * A crash may leave empty storage, the first batch without a journal, the first flush without the watermark file (WITNESS), or a watermark
  * that lags. Anything else is corruption.
  */
-import { MalformedBytesError, StorageCorruptedError } from "../errors/index.ts";
-import { decodeNumber, NODE_KEY, SAVE_RANGE } from "./base/keys.ts";
+import {
+  DataDirMismatchError,
+  MalformedBytesError,
+  StorageCorruptedError,
+} from "../errors/index.ts";
+import { decodeNumber, NODE_KEY, POSTGRES_KEY, SAVE_RANGE } from "./base/keys.ts";
 import { JournalDamage } from "./journal/journal-record.ts";
 import { type LoadedJournal, loadJournal } from "./journal/loader.ts";
 import {
@@ -54,6 +58,10 @@ export async function readNode(
       throw damaged(
         `the database has no node record, but WITNESS says that flush ${watermark.flushNumber} was durable`,
       );
+    }
+    if (store.get(POSTGRES_KEY) !== undefined) {
+      const found = "in PostgreSQL; set the option log";
+      throw new DataDirMismatchError({ field: "log", expected: "embedded", found });
     }
     if (await hasRows(store)) throw damaged("the database has rows, but no node record");
     if ((await readJournal(backend, damaged)) !== null) {

@@ -17,6 +17,9 @@ import { invariant } from "../../util/assert.ts";
 /** The row with the node's identity and its groups. */
 export const NODE_KEY = "node";
 
+/** The row that takes its place when the log is in PostgreSQL: the id of the cluster, and the hash of the applied entry. */
+export const POSTGRES_KEY = "postgres";
+
 /** All rows of save records. */
 export const SAVE_RANGE: KeyRange = prefixRange("save/");
 

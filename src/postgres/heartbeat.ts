@@ -1,0 +1,264 @@
+/**
+ * Heartbeat keeps this node's row in the table `node` alive, reads the other rows, and acquires, renews or releases the leader's lease.
+ *
+ * Invariants: the database's clock decides when a lease ends; this node counts from before it asked, less a margin. Every acquisition
+ * starts a new term. Silence is counted in this node's own successful heartbeats, not in time, so that neither a pause of this process nor
+ * an outage of the database makes other nodes look dead.
+ */
+import { randomUUID } from "node:crypto";
+import { ONLY_GROUP } from "../cluster/form.ts";
+import { IntervalTimer } from "../cluster/interval-timer.ts";
+import { DatabaseLostCommitsError, JoinRefusedError, NoQuorumError } from "../errors/index.ts";
+import type { Member } from "../model/members.ts";
+import { DURABLY } from "./database.ts";
+import { type Dependencies, Job } from "./job.ts";
+import type { PostgresLog } from "./log.ts";
+
+/** A running process. Its replica id and its incarnation are both the id of its row. */
+export interface LiveNode extends Member {
+  readonly isConnected: boolean;
+}
+
+/** Options of a heartbeat. */
+export interface HeartbeatParts extends Dependencies {
+  readonly log: PostgresLog;
+  readonly self: Pick<Member, "nodeId" | "address" | "commandLevel" | "labels">;
+  readonly leaseMs: number;
+  /** Called after each successful heartbeat. */
+  readonly onBeat: () => void;
+}
+
+/** A result of BEAT. The node's columns are null if there is no node. */
+interface BeatRow {
+  readonly term: string;
+  readonly holder: string;
+  readonly successor: string;
+  readonly expired: boolean;
+  readonly id: string | null;
+  readonly name: string;
+  readonly own: boolean;
+  readonly address: string;
+  readonly level: number;
+  readonly labels: string[];
+  readonly removed: boolean;
+  readonly seen: string;
+  readonly age: string;
+}
+
+const BEATS_PER_LEASE = 4;
+/** Share of the lease that the leader does not use, because clocks run at different rates. */
+const MARGIN = 0.1;
+/** A node without a successful heartbeat for this many intervals gives up leadership and fails reads. */
+const CUT_OFF_BEATS = 2 * BEATS_PER_LEASE;
+/** The leader deletes the row of a node that has been silent for this many intervals. */
+const EXPIRY_BEATS = 8 * BEATS_PER_LEASE;
+
+const LEASE = "$1 * interval '1 millisecond'";
+const REMOVE_STALE = `delete from raftwork.node where name = $2 and seen < now() - ${LEASE}`;
+const REGISTER = `insert into raftwork.node as node (name, boot, address, level, labels) values ($1, $2, $3, $4, $5)
+  on conflict (name) do update set seen = now() where node.boot = $2 returning id, ${DURABLY}, pg_notify($6, 'nodes')`;
+const BEAT = `with beat as (update raftwork.node set seen = now() where boot = $1)
+  select term, holder, successor, until <= now() as expired, node.id, name, boot = $1 as own, address, level, labels, removed,
+    seen::text, extract(epoch from now() - seen) * 1000 as age
+  from raftwork.cluster left join raftwork.node on true order by node.id`;
+const ACQUIRE = `update raftwork.cluster set term = term + 1, holder = $2, successor = 0, until = now() + ${LEASE}
+  where until <= now() or $2 in (holder, successor) returning term, ${DURABLY}, pg_notify($3, 'nodes')`;
+const RENEW = `update raftwork.cluster set until = now() + ${LEASE} where term = $2 and holder = $3 returning ${DURABLY}`;
+/** Only the successor can acquire the lease before `until`. */
+const RELEASE = `update raftwork.cluster set holder = 0, successor = $2, until = now() + ${LEASE}
+  where term = $3 and $4 in (holder, successor) returning pg_notify($5, 'nodes')`;
+const EXPIRE = "delete from raftwork.node where id = $1 and seen::text = $2";
+const DEREGISTER = "delete from raftwork.node where boot = $1 returning pg_notify($2, 'nodes')";
+
+/** The heartbeat of one node. */
+export class Heartbeat {
+  /** The id of this node's row; 0 without one. A node whose row has expired gets a new one. */
+  replicaId = 0;
+  /** The registered nodes, including this one. */
+  nodes: readonly LiveNode[] = [];
+  /** The term in which `nodes` was read. */
+  nodesTerm = 0;
+  term = 0;
+  /** The holder of the lease; 0 if there is none, or this node is cut off. */
+  leaderId = 0;
+  /** False while this node must not acquire the lease. */
+  mayLead = true;
+  readonly #parts: HeartbeatParts;
+  readonly #bootId = randomUUID();
+  readonly #job: Job;
+  readonly #ticks: IntervalTimer;
+  #silence = new Map<number, { readonly seen: string; beats: number }>();
+  /** Intervals since the last successful heartbeat. */
+  #missedBeats = 0;
+  /** Intervals for which another process has had this node's id; null unless it has. */
+  #refusedBeats: number | null = null;
+  /** The node to which the lease is to be released, or 0 for any; null if no release is due. */
+  #successor: number | null = null;
+
+  constructor(parts: HeartbeatParts) {
+    this.#parts = parts;
+    this.#job = new Job("heartbeat", parts, () => this.#beat());
+    const everyMs = parts.leaseMs / BEATS_PER_LEASE;
+    this.#ticks = new IntervalTimer({ ...parts, everyMs, work: () => this.#tick() });
+  }
+
+  /** True if the database has not responded for two leases. */
+  get isCutOff(): boolean {
+    return this.#missedBeats >= CUT_OFF_BEATS;
+  }
+
+  /** Starts the timer that detects an unreachable database, and registers this node. */
+  start(): void {
+    this.#ticks.start();
+    this.wake();
+  }
+
+  /** Requests a heartbeat now. */
+  wake(): void {
+    this.#job.wake();
+  }
+
+  /** Ends this node's term, and reserves the lease for a successor unless that is 0. */
+  release(successor: number): void {
+    if (this.#parts.log.leaseTerm === 0) return;
+    this.#parts.log.stepDown();
+    this.#observe(this.term, 0);
+    this.#successor = successor;
+    this.wake();
+  }
+
+  /** Stops the heartbeat. Resolves when the statement in flight has ended. Idempotent. */
+  stop(): Promise<void> {
+    this.mayLead = false;
+    this.#ticks.stop();
+    return this.#job.stop();
+  }
+
+  /** Releases the lease and deletes this node's row, so that the others need not wait. Call it after `stop`. */
+  async deregister(): Promise<void> {
+    if (this.replicaId !== 0) await this.#release(0);
+    await this.#parts.database.query(DEREGISTER, [this.#bootId, this.#parts.channel]);
+  }
+
+  #tick(): void {
+    if (this.#missedBeats === 0) for (const silence of this.#silence.values()) silence.beats += 1;
+    if (this.#refusedBeats !== null) this.#refusedBeats += 1;
+    this.#missedBeats += 1;
+    this.wake();
+    if (!this.isCutOff) return;
+    const { log, database } = this.#parts;
+    log.stepDown();
+    this.#observe(this.term, 0);
+    log.rejectReads(new NoQuorumError({ group: ONLY_GROUP, database: database.name }));
+  }
+
+  async #beat(): Promise<void> {
+    const { database, log, onBeat } = this.#parts;
+    if (this.#successor !== null) await this.#release(this.#successor);
+    await this.#renew();
+    if (this.replicaId === 0) await this.#register();
+    const rows = await database.query<BeatRow>(BEAT, [this.#bootId]);
+    const [lease] = rows;
+    const term = Number(lease?.term ?? 0);
+    if (lease === undefined || term < this.term) {
+      const reason = `this node knows term ${this.term}, but it has term ${term}`;
+      throw new DatabaseLostCommitsError({ database: database.name, reason });
+    }
+    this.#missedBeats = 0;
+    const expired = this.#readNodes(rows);
+    this.nodesTerm = term;
+    const [holder, successor] = [Number(lease.holder), Number(lease.successor)];
+    if (term !== log.leaseTerm || holder !== this.replicaId) log.stepDown();
+    const isOwn = [holder, successor].includes(this.replicaId);
+    this.#observe(term, log.leaseTerm !== 0 || !(lease.expired || isOwn) ? holder : 0);
+    if (log.leaseTerm !== 0) for (const node of expired) await database.query(EXPIRE, node);
+    else if (lease.expired || isOwn) await this.#acquire();
+    log.poll();
+    onBeat();
+  }
+
+  /** Updates the nodes, and returns the id and last heartbeat of the expired ones. */
+  #readNodes(rows: readonly BeatRow[]): [id: number, seen: string][] {
+    const { self, leaseMs, log } = this.#parts;
+    const own = rows.find((row) => row.own);
+    if (own?.removed === true) {
+      throw new JoinRefusedError({ nodeId: self.nodeId, reason: "the node was removed" });
+    }
+    if (own === undefined && this.replicaId !== 0) this.wake();
+    this.replicaId = Number(own?.id ?? 0);
+    const before = this.#silence;
+    const nodes: LiveNode[] = [];
+    this.#silence = new Map();
+    for (const row of rows.filter(({ id }) => id !== null)) {
+      const { name: nodeId, address, labels, seen } = row;
+      const id = Number(row.id);
+      const known = before.get(id);
+      let beats = Math.floor((Number(row.age) / leaseMs) * BEATS_PER_LEASE);
+      if (row.own) beats = 0;
+      else if (known !== undefined) beats = known.seen === seen ? known.beats : 0;
+      this.#silence.set(id, { seen, beats });
+      if (row.removed) continue;
+      const node = { nodeId, address, labels, commandLevel: Number(row.level) };
+      nodes.push({ ...node, replicaId: id, incarnation: id, isConnected: beats < BEATS_PER_LEASE });
+    }
+    this.nodes = nodes;
+    log.hasFollowers = nodes.length > 1;
+    return [...this.#silence].flatMap(([id, { seen, beats }]) =>
+      beats >= EXPIRY_BEATS ? [[id, seen]] : [],
+    );
+  }
+
+  /** Adds this node's row, unless a live process has its id. That may be this node's predecessor, so it gets time to expire. */
+  async #register(): Promise<void> {
+    const { database, channel, leaseMs, self } = this.#parts;
+    const { nodeId, address, commandLevel, labels = [] } = self;
+    await database.query(REMOVE_STALE, [leaseMs, nodeId]);
+    const values = [nodeId, this.#bootId, address, commandLevel, labels, channel];
+    const isRegistered = (await database.query(REGISTER, values)).length > 0;
+    this.#refusedBeats = isRegistered ? null : (this.#refusedBeats ?? 0);
+    if ((this.#refusedBeats ?? 0) <= CUT_OFF_BEATS) return;
+    const reason = "a running node has this id; give each node a unique id, or none";
+    throw new JoinRefusedError({ nodeId, reason });
+  }
+
+  async #acquire(): Promise<void> {
+    const { database, channel, leaseMs, log } = this.#parts;
+    if (!this.mayLead || this.replicaId === 0 || this.#successor !== null) return;
+    const until = this.#leaseEnd();
+    const values = [leaseMs, this.replicaId, channel];
+    const [lease] = await database.query<{ term: string }>(ACQUIRE, values);
+    if (lease === undefined) return;
+    log.leased(Number(lease.term), until);
+    this.#observe(log.leaseTerm, this.replicaId);
+    this.wake();
+  }
+
+  async #renew(): Promise<void> {
+    const { database, leaseMs, log } = this.#parts;
+    const term = log.leaseTerm;
+    if (term === 0) return;
+    const until = this.#leaseEnd();
+    const renewed = await database.query(RENEW, [leaseMs, term, this.replicaId]);
+    if (renewed.length === 0) log.stepDown();
+    else if (log.leaseTerm === term) log.leased(term, until);
+  }
+
+  async #release(successor: number): Promise<void> {
+    const { database, channel, leaseMs } = this.#parts;
+    const reservedMs = successor === 0 ? 0 : leaseMs;
+    await database.query(RELEASE, [reservedMs, successor, this.term, this.replicaId, channel]);
+    this.#successor = null;
+  }
+
+  /** Returns the time until which a lease that is requested now can be used. */
+  #leaseEnd(): number {
+    return this.#parts.scheduler.now() + this.#parts.leaseMs * (1 - MARGIN);
+  }
+
+  #observe(term: number, leaderId: number): void {
+    const isChanged = leaderId !== this.leaderId || (leaderId !== 0 && term !== this.term);
+    this.term = term;
+    this.leaderId = leaderId;
+    if (isChanged) this.#parts.log.leaderKnown(term, leaderId);
+  }
+}

@@ -1,0 +1,424 @@
+/**
+ * PostgresHost takes the place of the Raft host on a node whose log is in PostgreSQL. It runs in the main thread, so a node whose main
+ * thread is blocked loses its lease.
+ *
+ * The table `node` says which processes run. The leader copies that into the members of the state, where the workflows look for workers.
+ */
+import type { ClusterInfo, HostAdmin } from "../api/cluster.ts";
+import type { ClusterGroup } from "../cluster/cluster-group.ts";
+import { DefinitionWatch } from "../cluster/definition-watch.ts";
+import { ONLY_GROUP } from "../cluster/form.ts";
+import { linkToLeaders, sendStepRequest } from "../cluster/leader-calls.ts";
+import { leaveBounds, removalTimeout, transferBounds } from "../cluster/member-admin.ts";
+import { encodePublishAnswer, METHODS, PUBLISH_CODEC } from "../cluster/messages.ts";
+import { handlePublish, Publisher } from "../cluster/publishing.ts";
+import { RemoteRegistry } from "../cluster/remote-definitions.ts";
+import { pause } from "../cluster/removal.ts";
+import { groupHandlers, tooOldRefusal } from "../cluster/request-handlers.ts";
+import { transferLeadership } from "../cluster/transfer.ts";
+import {
+  LastMemberError,
+  MemberNotFoundError,
+  NoQuorumError,
+  RuntimeClosedError,
+} from "../errors/index.ts";
+import { COMMAND_LEVEL } from "../model/command-levels.ts";
+import { LABELS_MAX, levelOfAll, type Member, type Members } from "../model/members.ts";
+import type { HostFigures } from "../replica/host-figures.ts";
+import { checkLimits, type Limits, type ReplicaLimits } from "../replica/options.ts";
+import type { HostDependencies, LeaderNotice, RaftHost } from "../runtime/host/raft-host.ts";
+import type { GroupSnapshot } from "../storage/group/snapshot.ts";
+import type { StorageBackend } from "../storage/table/key-value-store.ts";
+import type { Transport } from "../transport/transport.ts";
+import type { Logger } from "../util/logger.ts";
+import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+import type { LeaderLink } from "../workflow/calls/leader-link.ts";
+import type { StepLink } from "../workflow/dispatch/step-link.ts";
+import type { Database } from "./database.ts";
+import { Heartbeat, type LiveNode } from "./heartbeat.ts";
+import { type Dependencies, Job } from "./job.ts";
+import { leadershipOf } from "./leadership.ts";
+import { LocalState } from "./local-state.ts";
+import { PostgresLog } from "./log.ts";
+import { Messages } from "./messages.ts";
+import { Trimming } from "./trimming.ts";
+
+/** Options of a host. Once it is open, it owns the database, the backend and the transport. */
+export interface PostgresHostOptions extends HostDependencies {
+  readonly database: Database;
+  readonly clusterId: string;
+  readonly backend: StorageBackend;
+  /** A transport that listens at `address`. @defaultValue none: all calls go through the database */
+  readonly direct?: { readonly transport: Transport; readonly address: string } | undefined;
+  readonly nodeId: string;
+  readonly labels?: readonly string[] | undefined;
+  readonly leaseMs: number;
+  readonly snapshotAfterBytes: number;
+  readonly limits?: ReplicaLimits | undefined;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  /** Called when the backend is closed. @defaultValue none */
+  readonly onEnded?: (() => Promise<void>) | undefined;
+}
+
+/** Interval between reads without notifications, in ms: within a second after a message, and otherwise. */
+const POLL_ACTIVE_MS = 20;
+const POLL_IDLE_MS = 100;
+const ACTIVE_MS = 1000;
+/** Interval between checks while waiting for a change of the members, in ms. */
+const CHECK_INTERVAL_MS = 10;
+/** Time that a closing node waits for the database, in ms. Afterwards its lease and its row expire. */
+const DEREGISTER_MS = 2000;
+const REMOVE =
+  "update raftwork.node set removed = true where id = $1 returning pg_notify($2, 'nodes')";
+
+/** The host of one node. */
+export class PostgresHost implements RaftHost {
+  readonly log: PostgresLog;
+  readonly limits: Limits;
+  readonly link: LeaderLink;
+  readonly stepLink: StepLink;
+  readonly encryption = null;
+  remoteDefinitions: RemoteRegistry | null = null;
+  readonly #options: PostgresHostOptions & Dependencies;
+  readonly #state: LocalState;
+  readonly #heartbeat: Heartbeat;
+  readonly #messages: Messages;
+  readonly #trimming: Trimming;
+  readonly #membership: Job;
+  readonly #closing = new AbortController();
+  #group: ClusterGroup | null = null;
+  #publisher: Publisher | null = null;
+  #watch: DefinitionWatch | null = null;
+  #poll: TimerHandle | null = null;
+  /** The leader that was last reported to the workflows. */
+  #leader: LeaderNotice = { leaderReplicaId: 0, term: 0 };
+  #failure: { readonly error: unknown } | null = null;
+  #stopping: Promise<void> | null = null;
+
+  private constructor(
+    options: PostgresHostOptions & Dependencies,
+    { log, state, limits }: { log: PostgresLog; state: LocalState; limits: Limits },
+  ) {
+    const { nodeId, direct, logger } = options;
+    this.#options = options;
+    this.#state = state;
+    this.log = log;
+    this.limits = limits;
+    const labels = options.labels?.slice(0, LABELS_MAX);
+    const self = { nodeId, labels, address: direct?.address ?? "", commandLevel: COMMAND_LEVEL };
+    this.#heartbeat = new Heartbeat({ ...options, log, self, onBeat: () => this.#beaten() });
+    this.#messages = new Messages(options, this.#heartbeat);
+    this.#trimming = new Trimming({ ...options, log, openSnapshot: () => this.openSnapshot() });
+    this.#membership = new Job("membership", options, () => this.#updateMembers());
+    const calls = { transport: this.#transport, logger };
+    this.link = linkToLeaders(calls, (replicaId) => this.nodeIdOf(replicaId));
+    this.stepLink = {
+      request: async (replicaId, method, payload) => {
+        const to = this.nodeIdOf(replicaId);
+        return to === null
+          ? { type: "unreached" }
+          : sendStepRequest(to, { method, payload }, calls);
+      },
+    };
+  }
+
+  /** Brings the local state within reach of the log. */
+  static async open(options: PostgresHostOptions): Promise<PostgresHost> {
+    const { backend, clusterId } = options;
+    const channel = `raftwork_${clusterId}`;
+    const parts = { ...options, channel, onFatal: (error: unknown) => host.fail(error) };
+    const [state, limits] = [new LocalState(backend, clusterId), checkLimits(options.limits)];
+    const log = await PostgresLog.load({ ...parts, state, limits });
+    const host: PostgresHost = new PostgresHost(parts, { log, state, limits });
+    return host;
+  }
+
+  readonly admin: HostAdmin = {
+    info: () => this.#info(),
+    transfer: async (options) => {
+      const { timeoutMs, ...request } = transferBounds(options);
+      return transferLeadership(request, timeoutMs, this.#clusterParts());
+    },
+    remove: async (nodeId, options) => {
+      const timeoutMs = removalTimeout(nodeId, options);
+      const { replicaId } = this.#removable(nodeId);
+      await this.#options.database.query(REMOVE, [replicaId, this.#options.channel]);
+      if (nodeId === this.#options.nodeId) return;
+      const isGone = (): boolean => this.#members().every((one) => one.replicaId !== replicaId);
+      await this.#until(isGone, timeoutMs);
+    },
+    // The caller closes the node, which deletes its row.
+    leave: async (options) => {
+      const { drainMs } = leaveBounds(options);
+      this.#removable(this.#options.nodeId);
+      await this.#group?.drain(drainMs);
+    },
+  };
+
+  nodeIdOf(replicaId: number): string | null {
+    const isIt = (node: Member): boolean => node.replicaId === replicaId;
+    return (this.#heartbeat.nodes.find(isIt) ?? this.#members().find(isIt))?.nodeId ?? null;
+  }
+
+  /** Resolves when this node is a member, so that its first calls see it among the members. */
+  async start(group: ClusterGroup): Promise<void> {
+    const { catalog, direct, clusterId } = this.#options;
+    this.#group = group;
+    this.membersChanged(group.members());
+    const parts = this.#clusterParts();
+    const handlers = groupHandlers({ ...parts, catalog });
+    handlers[METHODS.publish] = async (payload) =>
+      encodePublishAnswer(await handlePublish(PUBLISH_CODEC.decode(payload), group));
+    this.#messages.handlers = handlers;
+    for (const [method, handler] of Object.entries(handlers)) {
+      direct?.transport.handle(method, handler);
+    }
+    direct?.transport.identify({ clusterId, incarnation: 1 });
+    this.remoteDefinitions = new RemoteRegistry(parts);
+    await this.#listen();
+    if (this.#failure === null) this.#heartbeat.start();
+    this.#pollWithoutNotifications();
+    await this.#until(() => {
+      this.#membership.wake();
+      return this.#members().some(({ replicaId }) => replicaId === this.#heartbeat.replicaId);
+    }, Infinity);
+  }
+
+  membersChanged({ members }: Members): void {
+    const own = { nodeId: this.#options.nodeId, commandLevel: COMMAND_LEVEL };
+    const refusal = tooOldRefusal({ ...own, members });
+    if (refusal !== null) this.fail(refusal);
+    this.#group?.knownToAll(Math.min(COMMAND_LEVEL, levelOfAll(members)));
+    // A node that has just joined is called only once its row is known.
+    if (this.#heartbeat.replicaId !== 0) this.#heartbeat.wake();
+  }
+
+  leaderChanged(told: LeaderNotice, tell: () => void): void {
+    this.#leader = told;
+    tell();
+  }
+
+  publish(): void {
+    if (this.#publisher !== null || !this.#heartbeat.mayLead) return;
+    const { catalog, labels } = this.#options;
+    const heartbeat = this.#heartbeat;
+    const parts = {
+      ...this.#clusterParts(),
+      commandLevel: COMMAND_LEVEL,
+      labels: labels?.slice(0, LABELS_MAX),
+      workflows: () => catalog.published(),
+      get incarnation(): number {
+        return heartbeat.replicaId;
+      },
+    };
+    this.#publisher = new Publisher(parts);
+    this.#publisher.open();
+    this.#watch = new DefinitionWatch(parts);
+    this.#watch.start();
+  }
+
+  closing(): void {
+    this.#heartbeat.mayLead = false;
+    this.#publisher?.stop();
+    this.#watch?.stop();
+  }
+
+  openSnapshot(): GroupSnapshot {
+    return this.#state.openSnapshot(this.limits.snapshotChunkBytes);
+  }
+
+  figures(): Promise<HostFigures> {
+    const figures = this.log.figures();
+    const snapshots = { ...figures.snapshots, ...this.#trimming.counts };
+    return Promise.resolve({ ...figures, snapshots });
+  }
+
+  /** Nothing to do before a close: `stop` releases the lease. */
+  transferToVoter(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  fail(error: unknown): void {
+    if (this.#failure !== null || this.#closing.signal.aborted) return;
+    this.#failure = { error };
+    void this.#stopJobs();
+    this.#options.onFatal(error);
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  async end(): Promise<void> {
+    await this.#options.backend.close();
+    await this.#options.onEnded?.();
+  }
+
+  abandon(): void {
+    void this.#stopJobs();
+    this.#options.database.close();
+  }
+
+  // ---- private
+
+  /** Calls a node directly if both listen, and otherwise through the database. */
+  readonly #transport: Pick<Transport, "call"> = {
+    call: (peer, method, options) => {
+      const { direct } = this.#options;
+      const node = this.#heartbeat.nodes.find(({ nodeId }) => nodeId === peer);
+      const isDirect = direct !== undefined && node?.isConnected === true && node.address !== "";
+      return (isDirect ? direct.transport : this.#messages).call(peer as string, method, options);
+    },
+  };
+
+  /** The dependencies of the parts of cluster/ that need no Raft. */
+  #clusterParts() {
+    const { nodeId, scheduler, logger } = this.#options;
+    if (this.#group === null) throw new RuntimeClosedError();
+    return {
+      nodeId,
+      scheduler,
+      logger,
+      group: this.#group,
+      transport: this.#transport,
+      replica: leadershipOf(this.#heartbeat, () => this.#members()),
+      abortSignal: this.#closing.signal,
+      leaderNodeId: () => this.nodeIdOf(this.#leader.leaderReplicaId),
+      isConnected: (id: string) =>
+        this.#heartbeat.nodes.some((node) => node.nodeId === id && node.isConnected),
+    };
+  }
+
+  #members(): readonly Member[] {
+    return this.#group?.members().members ?? [];
+  }
+
+  #removable(nodeId: string): Member {
+    const members = this.#members();
+    const member = members.find((one) => one.nodeId === nodeId);
+    if (member === undefined) throw new MemberNotFoundError({ nodeId });
+    if (members.length === 1) throw new LastMemberError({ nodeId });
+    return member;
+  }
+
+  #isConnected({ replicaId }: Member): boolean {
+    const { nodes, isCutOff, replicaId: own } = this.#heartbeat;
+    const isIt = (node: LiveNode): boolean => node.replicaId === replicaId && node.isConnected;
+    return replicaId === own || (!isCutOff && nodes.some(isIt));
+  }
+
+  #info(): ClusterInfo {
+    const { clusterId, nodeId } = this.#options;
+    if (this.#closing.signal.aborted) throw new RuntimeClosedError();
+    const { leaderReplicaId, term } = this.#leader;
+    const members = this.#members().map((member) => ({
+      nodeId: member.nodeId,
+      address: member.address,
+      labels: [...(member.labels ?? [])],
+      role: "voter" as const,
+      isLeader: member.replicaId === leaderReplicaId,
+      isConnected: this.#isConnected(member),
+    }));
+    const leaderNodeId = this.nodeIdOf(leaderReplicaId);
+    return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks: [] };
+  }
+
+  /** @throws {NoQuorumError} after the timeout, or when the database is unreachable. */
+  async #until(isDone: () => boolean, timeoutMs: number): Promise<void> {
+    const { scheduler, database } = this.#options;
+    const deadline = scheduler.now() + timeoutMs;
+    const abortSignal = this.#closing.signal;
+    while (!isDone()) {
+      if (abortSignal.aborted) throw this.#failure?.error ?? new RuntimeClosedError();
+      if (this.#heartbeat.isCutOff || scheduler.now() > deadline) {
+        throw new NoQuorumError({ group: ONLY_GROUP, database: database.name });
+      }
+      await pause(scheduler, { pauseMs: CHECK_INTERVAL_MS, abortSignal });
+    }
+  }
+
+  #listen(): Promise<void> {
+    const { database, channel } = this.#options;
+    return database.listen(channel, (payload) => {
+      if (payload === "nodes") this.#heartbeat.wake();
+      else if (payload === "log" && this.log.leaseTerm === 0) this.log.poll();
+      else if (payload === `${this.#heartbeat.replicaId}`) this.#messages.poll();
+    });
+  }
+
+  #pollWithoutNotifications(): void {
+    const { scheduler, database } = this.#options;
+    if (this.#closing.signal.aborted || this.#poll !== null || database.isListening) return;
+    if (this.log.hasFollowers) this.#messages.poll();
+    if (this.log.leaseTerm === 0) this.log.poll();
+    const isActive = scheduler.now() - this.#messages.activeAt < ACTIVE_MS;
+    const again = (): void => {
+      this.#poll = null;
+      this.#pollWithoutNotifications();
+    };
+    this.#poll = scheduler.setTimeout(again, isActive ? POLL_ACTIVE_MS : POLL_IDLE_MS);
+  }
+
+  #beaten(): void {
+    if (this.#closing.signal.aborted) return;
+    const { nodes } = this.#heartbeat;
+    const listening = nodes.filter(({ address }) => address !== "");
+    this.#options.direct?.transport.setPeers(
+      listening.map(({ nodeId, address }) => ({ nodeId, address })),
+    );
+    void this.#listen();
+    this.#pollWithoutNotifications();
+    // Notifications are lost while their connection is broken.
+    if (nodes.length > 1) this.#messages.poll();
+    this.#trimming.check();
+    this.#membership.wake();
+  }
+
+  /** On the leader, makes the members equal to the nodes, and gives up the steps of silent ones. */
+  async #updateMembers(): Promise<void> {
+    const group = this.#group;
+    const { nodes, nodesTerm } = this.#heartbeat;
+    // Rows that were read before this term may miss a node that the previous leader has added.
+    if (group?.leads !== true || nodesTerm !== this.log.leaseTerm) return;
+    for (const member of this.#members()) {
+      if (!this.#isConnected(member)) group.steps.nodeLost(member.replicaId);
+    }
+    const isIn = (all: readonly Member[], { replicaId }: Member): boolean =>
+      all.some((one) => one.replicaId === replicaId);
+    for (const { isConnected, ...node } of nodes) {
+      if (!isConnected || isIn(this.#members(), node)) continue;
+      await group.proposeMember({ type: "MemberJoin", ...node });
+    }
+    for (const { nodeId, replicaId } of this.#members().filter((one) => !isIn(nodes, one))) {
+      await group.proposeMember({ type: "MemberLeave", nodeId, replicaId });
+    }
+  }
+
+  /** Stops all work. Resolves when the statements in flight have ended. */
+  async #stopJobs(): Promise<void> {
+    this.closing();
+    this.#closing.abort(new RuntimeClosedError());
+    if (this.#poll !== null) this.#options.scheduler.clearTimeout(this.#poll);
+    void this.#membership.stop();
+    const jobs = [this.#heartbeat.stop(), this.#messages.close(), this.#trimming.stop()];
+    await Promise.all([...jobs, this.log.close()]);
+  }
+
+  async #stop(): Promise<void> {
+    const { scheduler, database, direct, logger } = this.#options;
+    const stopped = this.#stopJobs();
+    const timer = scheduler.setTimeout(() => database.close(), DEREGISTER_MS);
+    await this.#heartbeat.stop();
+    await this.#heartbeat.deregister().catch((error: unknown) => {
+      logger.debug(
+        { err: error },
+        "failed to deregister; the lease and the node's row will expire",
+      );
+    });
+    scheduler.clearTimeout(timer);
+    database.close();
+    await Promise.all([stopped, direct?.transport.close()]);
+  }
+}

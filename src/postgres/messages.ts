@@ -1,0 +1,159 @@
+/**
+ * Messages carries calls between nodes through the table `message`, for processes that cannot connect to each other.
+ *
+ * A call or its answer may be lost or arrive twice. Every caller in the cluster retries, and every handler recognizes a repeated call.
+ */
+import {
+  CallTimeoutError,
+  PeerUnreachableError,
+  RemoteCallError,
+  RuntimeClosedError,
+} from "../errors/index.ts";
+import type { CallOptions } from "../transport/transport.ts";
+import type { Heartbeat } from "./heartbeat.ts";
+import { type Dependencies, Job } from "./job.ts";
+
+/** Handlers of calls, by method. */
+export type Handlers = Readonly<Record<string, (payload: Uint8Array) => Promise<Uint8Array>>>;
+
+/** A call or an answer. `node` is the other side. An answer has an outcome in place of the method. */
+interface Message {
+  readonly node: number;
+  readonly call: number;
+  readonly method: string;
+  readonly bytes: Uint8Array;
+}
+
+const DONE = "=done";
+const FAILED = "=failed";
+const UNKNOWN_METHOD = "=unknownMethod";
+/** Timeout of a call that asks for none, in ms. Its caller has to learn that a message was lost. */
+const TIMEOUT_MS = 3000;
+/** Size of one insert, in bytes, unless a single message needs more. */
+const SEND_BYTES = 1024 * 1024;
+
+const SEND = `with sent as (insert into raftwork.message (to_node, from_node, call, method, bytes)
+    select node, $1, call, method, bytes
+    from unnest($2::bigint[], $3::bigint[], $4::text[], $5::bytea[]) as message (node, call, method, bytes) returning to_node)
+  select pg_notify($6, to_node::text) from sent group by to_node`;
+const RECEIVE = `with received as (delete from raftwork.message where to_node = $1 returning *)
+  select from_node as node, call, method, bytes from received order by id`;
+
+/** The calls of one node. */
+export class Messages {
+  handlers: Handlers = {};
+  /** When a message was last sent or received, on the monotonic clock. */
+  activeAt: number = -Infinity;
+  readonly #parts: Dependencies;
+  readonly #heartbeat: Pick<Heartbeat, "replicaId" | "nodes">;
+  readonly #sends: Job;
+  readonly #receives: Job;
+  /** Calls that wait for their answer, by number. Null ends one when this node closes. */
+  readonly #pending = new Map<number, (answer: Message | null) => void>();
+  /** Messages that are not sent yet. A call is withdrawn when its caller gives up. */
+  readonly #outgoing = new Set<Message>();
+  #calls = 0;
+  #isClosed = false;
+
+  constructor(parts: Dependencies, heartbeat: Pick<Heartbeat, "replicaId" | "nodes">) {
+    this.#parts = parts;
+    this.#heartbeat = heartbeat;
+    this.#sends = new Job("send messages", parts, () => this.#send());
+    this.#receives = new Job("receive messages", parts, () => this.#receive());
+  }
+
+  /** Calls a method of another node; see Transport.call. */
+  call(peer: string, method: string, options: CallOptions): Promise<Uint8Array> {
+    const { scheduler } = this.#parts;
+    const { payload: bytes, abortSignal, timeoutMs: limitMs = Infinity } = options;
+    const timeoutMs = limitMs === Infinity ? TIMEOUT_MS : limitMs;
+    return new Promise((resolve, reject) => {
+      abortSignal?.throwIfAborted();
+      if (this.#isClosed) throw new RuntimeClosedError();
+      const target = this.#heartbeat.nodes.find(({ nodeId }) => nodeId === peer);
+      if (target?.isConnected !== true || this.#heartbeat.replicaId === 0) {
+        const reason = "it sends no heartbeats to the database";
+        throw new PeerUnreachableError({ peer, maybeDelivered: false, reason });
+      }
+      const message = { node: target.replicaId, call: (this.#calls += 1), method, bytes };
+      const end = (error?: unknown): void => {
+        this.#pending.delete(message.call);
+        this.#outgoing.delete(message);
+        scheduler.clearTimeout(timer);
+        abortSignal?.removeEventListener("abort", aborted);
+        if (error !== undefined) reject(error as Error);
+      };
+      const aborted = (): void => end(abortSignal?.reason);
+      const timedOut = (): void => end(new CallTimeoutError({ peer, method, timeoutMs }));
+      const timer = scheduler.setTimeout(timedOut, timeoutMs);
+      abortSignal?.addEventListener("abort", aborted);
+      this.#pending.set(message.call, (answer) => {
+        if (answer === null) return end(new RuntimeClosedError());
+        if (answer.method === DONE) resolve(answer.bytes);
+        if (answer.method === DONE) return end();
+        const reason = answer.method === FAILED ? "failed" : "unknownMethod";
+        const detail = Buffer.from(answer.bytes).toString();
+        end(new RemoteCallError({ peer, method, reason, detail }));
+      });
+      this.#enqueue(message);
+    });
+  }
+
+  /** Reads the messages for this node. */
+  poll(): void {
+    this.#receives.wake();
+  }
+
+  /** Rejects the calls in flight, and resolves when the statements in flight have ended. Idempotent. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const settle of this.#pending.values()) settle(null);
+    await Promise.all([this.#sends.stop(), this.#receives.stop()]);
+  }
+
+  #enqueue(message: Message): void {
+    this.activeAt = this.#parts.scheduler.now();
+    this.#outgoing.add(message);
+    this.#sends.wake();
+  }
+
+  async #send(): Promise<void> {
+    const batch: Message[] = [];
+    let size = 0;
+    for (const message of this.#outgoing) {
+      if (size >= SEND_BYTES) break;
+      size += message.bytes.length;
+      batch.push(message);
+    }
+    if (batch.length === 0) return;
+    const fields = ["node", "call", "method", "bytes"] as const;
+    const columns = fields.map((field) => batch.map((message) => message[field]));
+    const { database, channel } = this.#parts;
+    await database.query(SEND, [this.#heartbeat.replicaId, ...columns, channel]);
+    for (const message of batch) this.#outgoing.delete(message);
+    if (this.#outgoing.size > 0) this.#sends.wake();
+  }
+
+  async #receive(): Promise<void> {
+    const rows = await this.#parts.database.query<Message>(RECEIVE, [this.#heartbeat.replicaId]);
+    if (this.#isClosed) return;
+    for (const row of rows) {
+      this.activeAt = this.#parts.scheduler.now();
+      if (row.method.startsWith("=")) this.#pending.get(Number(row.call))?.(row);
+      else void this.#handle(row);
+    }
+  }
+
+  /** Never rejects. */
+  async #handle({ node, call, method, bytes }: Message): Promise<void> {
+    const handler = Object.hasOwn(this.handlers, method) ? this.handlers[method] : undefined;
+    let answer = { method: UNKNOWN_METHOD, bytes: Buffer.from("no such method") as Uint8Array };
+    try {
+      if (handler !== undefined) answer = { method: DONE, bytes: await handler(bytes) };
+    } catch (error) {
+      if (!this.#isClosed) this.#parts.logger.warn({ err: error, method }, "call handler failed");
+      answer = { method: FAILED, bytes: Buffer.from(String(error)) };
+    }
+    this.#enqueue({ node, call, ...answer });
+  }
+}

@@ -1,0 +1,96 @@
+/** Opens a node whose log is in PostgreSQL, and restores a backup into a database. */
+import { lstat, mkdtemp, readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { openTransport } from "../runtime/host/open-transport.ts";
+import type { StateAt } from "../runtime/log-option.ts";
+import { NodeCore } from "../runtime/node-core.ts";
+import type { OwnParts } from "../runtime/node-parts.ts";
+import { NodeGuard } from "../runtime/watch/crash-loop-guard.ts";
+import { DataDir } from "../storage/base/data-dir.ts";
+import { LevelBackend } from "../storage/level-backend.ts";
+import { expectUnlocked } from "../storage/table/level-store.ts";
+import { openDatabase } from "./database.ts";
+import { PostgresHost, type PostgresHostOptions } from "./host.ts";
+import { expectUnused, restoreSnapshot } from "./snapshots.ts";
+import { openTables } from "./tables.ts";
+
+/** The validated options of `postgresLog`. */
+export interface PostgresSettings
+  extends Pick<PostgresHostOptions, "leaseMs" | "snapshotAfterBytes"> {
+  readonly url: string;
+  readonly schema: string;
+}
+
+const TEMPORARY = "raftwork-state-";
+/** A temporary directory that is younger than this may not be locked yet, in ms. */
+const LOCKED_WITHIN_MS = 60_000;
+
+/** Opens a node. On failure, nothing stays open. */
+export async function openNode(node: OwnParts, settings: PostgresSettings): Promise<NodeCore> {
+  const database = await openDatabase(settings);
+  const undo: (() => Promise<void> | void)[] = [() => database.close()];
+  try {
+    const clusterId = await openTables(database, settings.schema);
+    const dataDir = node.dataDir || (await temporaryDirectory());
+    const onEnded = async (): Promise<void> => {
+      if (node.dataDir === "") await rm(dataDir, { recursive: true, force: true });
+    };
+    undo.push(onEnded);
+    const backend = await LevelBackend.open({ dataDir, lockTimeoutMs: node.lockTimeoutMs });
+    undo.push(() => backend.close());
+    const guard = new NodeGuard({ ...node, dataDir });
+    undo.push(() => guard.close());
+    const { transport, options } = (await openTransport(node)) ?? {};
+    undo.push(() => transport?.close());
+    const listening = await transport?.listen(options?.listen);
+    const direct = transport && { transport, address: options?.advertise ?? listening ?? "" };
+    const { leaseMs, snapshotAfterBytes } = settings;
+    const own = { database, clusterId, backend, direct, leaseMs, snapshotAfterBytes, onEnded };
+    return await NodeCore.open({ ...node, dataDir, guard }, (dependencies) =>
+      PostgresHost.open({ ...node, ...dependencies, ...own, labels: node.execution.labels }),
+    );
+  } catch (error) {
+    for (const step of undo.toReversed()) await step();
+    throw error;
+  }
+}
+
+/** Writes a state into a database that no node has used. `confirm` gets the database's name before anything is written. */
+export async function restoreInto(
+  settings: PostgresSettings,
+  state: StateAt,
+  confirm: (database: string) => Promise<void>,
+): Promise<void> {
+  const database = await openDatabase(settings);
+  try {
+    await openTables(database, settings.schema);
+    await expectUnused(database);
+    await confirm(database.name);
+    await restoreSnapshot(database, state);
+  } finally {
+    database.close();
+  }
+}
+
+/** Creates a directory for the state, after removing those that killed processes of this user have left behind. */
+async function temporaryDirectory(): Promise<string> {
+  for (const name of await readdir(tmpdir()).catch((): string[] => [])) {
+    // A failure means that the directory is in use, or that another process has removed it.
+    if (name.startsWith(TEMPORARY)) await removeIfUnused(join(tmpdir(), name)).catch(() => null);
+  }
+  return mkdtemp(join(tmpdir(), TEMPORARY));
+}
+
+async function removeIfUnused(dataDir: string): Promise<void> {
+  const found = await lstat(dataDir);
+  const isOwn = found.isDirectory() && found.uid === (process.getuid?.() ?? found.uid);
+  if (!isOwn || Date.now() - (found.birthtimeMs || found.mtimeMs) < LOCKED_WITHIN_MS) return;
+  const directory = await DataDir.acquire({ dataDir, lockTimeoutMs: 0 });
+  try {
+    await expectUnlocked(directory.databasePath, directory.lockQuestionPath);
+    await rm(dataDir, { recursive: true });
+  } finally {
+    await directory.close();
+  }
+}

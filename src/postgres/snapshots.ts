@@ -1,0 +1,115 @@
+/**
+ * Snapshots in the database, in the format of a backup, and the trimming of the log.
+ *
+ * Invariants: the table `cluster` names a snapshot only when all its parts are written, and only the leader changes that. The log keeps
+ * the entry of the older named snapshot and all after it. A leader never deletes the parts of a later term, which may be in progress.
+ */
+import { randomBytes, randomUUID } from "node:crypto";
+import { DatabaseMismatchError, DatabaseUnavailableError } from "../errors/index.ts";
+import { COMMAND_LEVEL } from "../model/command-levels.ts";
+import type { StateRow } from "../model/state-reader.ts";
+import type { StateAt } from "../runtime/log-option.ts";
+import { type BackupInfo, BackupReader, encodeBackup } from "../storage/backup-file.ts";
+import type { GroupSnapshot } from "../storage/group/snapshot.ts";
+import { type Database, DURABLY } from "./database.ts";
+import type { Position } from "./local-state.ts";
+import { HASH_BYTES, ORIGIN } from "./tables.ts";
+
+type Pages = AsyncIterable<readonly StateRow[]>;
+
+const NEWEST = `select snapshot, idx, log.term, hash
+  from raftwork.cluster join raftwork.log on idx = snapshot_idx where idx > $1`;
+const PARTS =
+  "select bytes from raftwork.snapshot where id = $1 and part >= $2 order by part limit 16";
+const ADD_PART = "insert into raftwork.snapshot values ($1, $2, $3, $4) on conflict do nothing";
+const PUBLISH = `update raftwork.cluster set previous = snapshot, previous_idx = snapshot_idx,
+  snapshot = $1, snapshot_idx = $2, snapshot_at = now() where term = $3 and snapshot_idx < $2 returning ${DURABLY}`;
+const REMOVE_PARTS = `delete from raftwork.snapshot where (id, part) in (
+  select parts.id, part from raftwork.snapshot parts, raftwork.cluster
+  where parts.term <= $1 and parts.id is distinct from snapshot and parts.id is distinct from previous limit 500) returning 1`;
+const TRIM = `with gone as (delete from raftwork.log where idx <
+  least((select previous_idx from raftwork.cluster), (select min(idx) from raftwork.log) + 2000) returning 1) select from gone limit 1`;
+const RESTORE = `with made as (update raftwork.cluster set snapshot = $1, snapshot_idx = $2, term = $3
+    where term = ${ORIGIN} returning 1),
+  gone as (delete from raftwork.log where exists (select from made))
+  insert into raftwork.log select $2, $3, $4, '' from made returning ${DURABLY}`;
+
+/** Opens the newest snapshot; returns null unless it is newer than `after`. */
+export async function readSnapshot(
+  database: Database,
+  after: number,
+): Promise<{ readonly position: Position; readonly pages: Pages } | null> {
+  type Row = { snapshot: string; idx: string; term: string; hash: Buffer };
+  const [found] = await database.query<Row>(NEWEST, [after]);
+  if (found === undefined) return null;
+  const { snapshot: id, idx, term, hash } = found;
+  async function* parts(): AsyncGenerator<Uint8Array> {
+    for (let part = 0; ; ) {
+      const rows = await database.query<{ bytes: Buffer }>(PARTS, [id, part]);
+      if (rows.length === 0) break;
+      for (const { bytes } of rows) yield bytes;
+      part += rows.length;
+    }
+    const named = "select from raftwork.cluster where $1 in (snapshot, previous)";
+    if ((await database.query(named, [id])).length > 0) return;
+    const reason = "two newer snapshots were written while this node read one";
+    throw new DatabaseUnavailableError({ database: database.name, reason });
+  }
+  async function* pages(): Pages {
+    const reader = new BackupReader(parts(), `of entry ${idx} in the database ${database.name}`);
+    yield* reader.rows(await reader.header(), null);
+  }
+  return { position: { index: Number(idx), term: Number(term), hash }, pages: pages() };
+}
+
+/** Writes a snapshot as the leader of `term`, then deletes the rows that no node needs. Stops early when `leads` returns false. */
+export async function writeSnapshot(
+  database: Database,
+  { index, term: entryTerm, state }: GroupSnapshot,
+  { term, leads }: { readonly term: number; readonly leads: () => boolean },
+): Promise<void> {
+  const deleteAll = async (statement: string, values: unknown[]): Promise<void> => {
+    while (leads() && (await database.query(statement, values)).length > 0);
+  };
+  await deleteAll(REMOVE_PARTS, [term]);
+  const pages = state.scan({ gte: "", lt: "\u{10ffff}" });
+  const id = await writeParts(database, { index, term: entryTerm, pages }, { term, leads });
+  if (id === null) return;
+  await database.query(PUBLISH, [id, index, term]);
+  await deleteAll(TRIM, []);
+  await deleteAll(REMOVE_PARTS, [term]);
+}
+
+/** @throws {DatabaseMismatchError} if a node has ever led in this database, or a backup was restored into it. */
+export async function expectUnused(database: Database, restoredId?: string): Promise<void> {
+  const unused = `select from raftwork.cluster where term = ${ORIGIN} or snapshot = $1`;
+  if ((await database.query(unused, [restoredId ?? null])).length > 0) return;
+  const reason = "it already has a cluster; restore into a new database or schema";
+  throw new DatabaseMismatchError({ database: database.name, reason });
+}
+
+/** Makes a state the first snapshot of an unused database, in one transaction. @throws {DatabaseMismatchError} */
+export async function restoreSnapshot(database: Database, state: StateAt): Promise<void> {
+  const id = await writeParts(database, state, { term: ORIGIN, leads: () => true });
+  await database.query(RESTORE, [id, state.index, state.term, randomBytes(HASH_BYTES)]);
+  await expectUnused(database, id ?? undefined);
+}
+
+/** Returns the id of the new snapshot; null if it was abandoned. */
+async function writeParts(
+  database: Database,
+  { index, term, pages }: StateAt,
+  writer: { readonly term: number; readonly leads: () => boolean },
+): Promise<string | null> {
+  const id = randomUUID();
+  const unnamed = { clusterId: "", nodeId: "", time: 0, workflows: [], encryptionKey: null };
+  const info: BackupInfo = { ...unnamed, index, term };
+  const header = { info, commandLevel: COMMAND_LEVEL, keyCheck: "" };
+  let part = 0;
+  for await (const bytes of encodeBackup(header, pages, null)) {
+    if (!writer.leads()) return null;
+    await database.query(ADD_PART, [id, part, writer.term, bytes]);
+    part += 1;
+  }
+  return id;
+}

@@ -1,0 +1,127 @@
+/** The tables of the log: their definition, and the checks with which a node opens them. */
+import { randomBytes, randomUUID } from "node:crypto";
+import {
+  DatabaseAccessDeniedError,
+  DatabaseMismatchError,
+  RaftworkError,
+} from "../errors/index.ts";
+import { type Database, DURABLY } from "./database.ts";
+import { codeOf } from "./errors.ts";
+import { quoted } from "./schema.ts";
+
+const VERSION = 1;
+const TABLES = ["cluster", "log", "snapshot", "node", "message"];
+/** Index and term of the empty entry with which every log starts. */
+export const ORIGIN = 1;
+/** Size of an entry's hash, in bytes. */
+export const HASH_BYTES = 16;
+
+/** The statements that create the tables, in which `raftwork.` stands for the schema. */
+export const LOG_TABLES: string = `-- One row: the leader's lease, and the newest two snapshots.
+create table raftwork.cluster (
+  one boolean primary key default true check (one),
+  version integer not null default ${VERSION},
+  id uuid not null,
+  term bigint not null default ${ORIGIN},
+  holder bigint not null default 0,
+  successor bigint not null default 0,
+  until timestamptz not null default now(),
+  snapshot uuid,
+  snapshot_idx bigint not null default 0,
+  snapshot_at timestamptz not null default now(),
+  previous uuid,
+  previous_idx bigint not null default 0
+);
+-- One row for each batch of commands. Its hash covers the previous row's hash.
+create table raftwork.log (
+  idx bigint primary key,
+  term bigint not null,
+  hash bytea not null,
+  bytes bytea not null
+);
+create table raftwork.snapshot (
+  id uuid,
+  part integer,
+  term bigint not null,
+  bytes bytea not null,
+  primary key (id, part)
+);
+-- One row for each running process.
+create table raftwork.node (
+  id bigint generated always as identity (start with 2) primary key,
+  name text not null unique,
+  boot uuid not null,
+  address text not null,
+  level integer not null,
+  labels text[] not null,
+  removed boolean not null default false,
+  seen timestamptz not null default now()
+);
+-- Calls between nodes, which their senders repeat if they are lost.
+create unlogged table raftwork.message (
+  to_node bigint,
+  id bigint generated always as identity,
+  from_node bigint not null,
+  call bigint not null,
+  method text not null,
+  bytes bytea not null,
+  primary key (to_node, id)
+);
+`;
+
+const INITIALIZE = `with made as (insert into raftwork.cluster (id) values ($1) on conflict do nothing returning 1)
+  insert into raftwork.log select ${ORIGIN}, ${ORIGIN}, $2, '' from made returning ${DURABLY}`;
+const MISSING_PRIVILEGES = `select privilege || ' on ' || name as missing
+  from unnest($2::text[]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
+  where not has_table_privilege($1 || '.' || name, privilege)`;
+const NO_TABLE = "42P01";
+/** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
+const EXISTS = ["23505", "42P06", "42P07", "42710"];
+
+/**
+ * Creates the tables if they are missing, checks them, and returns the id of the cluster.
+ * @throws {DatabaseMismatchError} @throws {DatabaseAccessDeniedError} @throws {DatabaseUnavailableError}
+ */
+export async function openTables(database: Database, schema: string): Promise<string> {
+  const mismatch = (reason: string): never => {
+    throw new DatabaseMismatchError({ database: database.name, reason });
+  };
+  const read = (): Promise<{ version?: unknown; id: string }[] | null> =>
+    unless([NO_TABLE], database.query("select * from raftwork.cluster"));
+  let rows = await read();
+  if (rows === null) {
+    await createTables(database, schema);
+    rows =
+      (await read()) ??
+      mismatch(`it has another table named ${TABLES.join(" or ")}; choose another schema`);
+  }
+  if (rows.length === 0) {
+    await unless(["42703"], database.query(INITIALIZE, [randomUUID(), randomBytes(HASH_BYTES)]));
+    rows = await read();
+  }
+  const { version = "none", id = "" } = rows?.[0] ?? {};
+  if (Number(version) !== VERSION) {
+    const advice = "install the version of Raftwork that created them, or choose another schema";
+    mismatch(`expected tables of version ${VERSION}, found ${String(version)}; ${advice}`);
+  }
+  const values = [quoted(schema), TABLES];
+  const denied = await database.query<{ missing: string }>(MISSING_PRIVILEGES, values);
+  if (denied.length === 0) return id;
+  const reason = `grant the user ${denied.map(({ missing }) => missing).join(", ")}`;
+  throw new DatabaseAccessDeniedError({ database: database.name, reason });
+}
+
+async function createTables(database: Database, schema: string): Promise<void> {
+  // "if not exists" would need the privilege to create schemas even if this one exists.
+  const found = await database.query("select from pg_namespace where nspname = $1", [schema]);
+  if (found.length === 0) await unless(EXISTS, database.query(`create schema ${quoted(schema)}`));
+  await unless(EXISTS, database.query(LOG_TABLES));
+}
+
+/** Returns the statement's result, or null if it fails with one of the SQLSTATE codes. */
+function unless<T>(codes: readonly string[], statement: Promise<T>): Promise<T | null> {
+  return statement.catch((error: unknown) => {
+    if (error instanceof RaftworkError && codes.includes(codeOf(error.cause))) return null;
+    throw error;
+  });
+}
