@@ -65,6 +65,25 @@ async function bringToLead(
   }
 }
 
+/**
+ * Compares the nodes over an unchanged log. Retention removes the oldest runs once a minute, also between the listing of a run and the
+ * reading of its history, or between the digests of two nodes.
+ */
+async function compareRetained(cluster: ProcessCluster, nodeIds: string[]): Promise<void> {
+  const logEnd = async (): Promise<number> => {
+    await cluster.node("n1").ask("catchUp");
+    return cluster.node("n1").ask("appliedIndex");
+  };
+  for (;;) {
+    const before = await logEnd();
+    try {
+      return await cluster.compare(nodeIds);
+    } catch (error) {
+      if ((await logEnd()) === before) throw error;
+    }
+  }
+}
+
 test(
   `a node that missed ${AWAY_ENTRIES} entries, a wiped one and a new one catch up under load, and lead`,
   async () => {
@@ -109,7 +128,7 @@ test(
       await cluster.node(leader).insist("start", "counts", runs, CHECKPOINTS);
       expect(await cluster.node(nodeId).insist("resultOf", runs)).toBe(CHECKPOINTS - 1);
     }
-    await cluster.compare(all);
+    await compareRetained(cluster, all);
   },
   TEST_MS,
 );
