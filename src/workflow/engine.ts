@@ -7,6 +7,7 @@
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
+import { heldAt } from "../machine/queues.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { StepReports } from "../model/step-messages.ts";
 import type { Logger } from "../util/logger.ts";
@@ -246,7 +247,7 @@ export class WorkflowEngine implements ExecutorHost {
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       slot.freshFrom = null;
-      slot.oldThrough = slot.run.lastSeq;
+      slot.oldThrough = heldAt(slot.run) ?? slot.run.lastSeq;
       if (executor === null) continue;
       executor.lead.dispatchFrom = slot.run.lastSeq;
       executor.lead.freshFrom = slot.run.lastSeq + 1;

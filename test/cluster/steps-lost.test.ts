@@ -84,6 +84,26 @@ describe("steps on a remote worker", () => {
     expect(steps.aborted).toEqual(Array.from({ length: 4 }, () => `${node}: ERR_RUNTIME_CLOSED`));
   });
 
+  test("use an attempt when the worker dies during a pause, also if the run is resumed as it is evicted", async () => {
+    const steps = await StepsWorld.open({ execution: { idleEvictionMs: 400 } });
+    world = steps;
+    const { cluster, leader } = steps;
+    const { ended } = await steps.start({ count: 1, ms: 1000, options: OTHERS });
+    await cluster.until(() => steps.calls.length === 1);
+    const run = cluster.node(leader).getRun("w");
+    await cluster.wait(run.pause());
+    cluster.kill(steps.calls[0]?.nodeId ?? "");
+    await cluster.advance(250);
+    // Nothing commits without the last follower, so the run is evicted while its Resume is in flight.
+    const [follower = ""] = steps.others;
+    cluster.pause(follower);
+    const resumed = run.resume();
+    await cluster.until(() => cluster.core(leader).group.cachedRunCount === 0);
+    cluster.resume(follower);
+    await cluster.wait(Promise.all([resumed, ended]));
+    expect(steps.calls.map(({ attempt }) => attempt)).toEqual([1, 2]);
+  });
+
   test("that may run at most once fail when the worker dies", async () => {
     const { steps, ended, node } = await underWay({ ...OTHERS, semantics: "atMostOnce" });
     steps.cluster.kill(node);

@@ -554,6 +554,62 @@ describe("interruptions", () => {
     expect(commandsOf(next).some(({ type }) => type === "StepAttemptStarted")).toBe(false);
     expect(seen).toEqual([1]);
   });
+
+  test("an interrupted attempt counts although its paused run is resumed while it is being suspended", async () => {
+    const seen: number[] = [];
+    const workflow = oneStep(({ attempt }) => (seen.push(attempt) === 1 ? never() : attempt));
+    const first = await Harness.open({ workflows: [workflow] });
+    const run = await first.start(workflow, undefined, { workflowId: "p" });
+    await first.wait(run.pause());
+    await first.crash();
+    const { disk, scheduler } = first;
+    const evicting = { housekeeping: scheduler, settings: { idleEvictionMs: 100 }, manual: true };
+    const next = await Harness.open({ workflows: [workflow], disk, scheduler, ...evicting });
+    await next.advance(1000);
+    expect(next.group.cachedRunCount).toBe(0);
+    next.log.commitsAtOnce = true;
+    await next.wait(next.get(workflow, "p").resume());
+    await next.wait(next.get(workflow, "p").waitForCompletion());
+    expect(seen).toEqual([1, 2]);
+  });
+
+  test("a step after a result that arrived during a pause does not count as interrupted by a restart", async () => {
+    let end = (): void => {};
+    const workflow = defineWorkflow({ name: "two", version: 1 }, async (ctx) => {
+      await ctx.step("slow", () => new Promise<void>((resolve) => (end = resolve)));
+      return ctx.step("next", ({ attempt }) => attempt);
+    });
+    const first = await Harness.open({ workflows: [workflow] });
+    const run = await first.start(workflow, undefined, { workflowId: "p" });
+    await first.wait(run.pause());
+    end();
+    await first.advance(50);
+    await first.crash();
+    const next = await Harness.open({ workflows: [workflow], disk: first.disk });
+    await next.wait(next.get(workflow, "p").resume());
+    expect(await next.wait(next.get(workflow, "p").waitForCompletion())).toBe(1);
+  });
+
+  test("with non-durable awaits, a first attempt counts although the next process calls the step late", async () => {
+    const seen: number[] = [];
+    let load: Promise<void> = Promise.resolve();
+    const workflow = defineWorkflow({ name: "foreign", version: 1 }, async (ctx) => {
+      await load;
+      return ctx.step("s", ({ attempt }) => (seen.push(attempt) === 1 ? never() : attempt));
+    });
+    const options = { workflows: [workflow], settings: { nonDurableAwait: "warn" } } as const;
+    const first = await Harness.open(options);
+    await first.start(workflow, undefined, { workflowId: "f" });
+    await first.advance(50);
+    await first.crash();
+    let loaded = (): void => {};
+    load = new Promise((resolve) => (loaded = resolve));
+    const next = await Harness.open({ ...options, disk: first.disk });
+    await next.advance(50);
+    loaded();
+    await next.wait(next.get(workflow, "f").waitForCompletion());
+    expect(seen).toEqual([1, 2]);
+  });
 });
 
 describe("other lifecycle cases", () => {

@@ -115,7 +115,7 @@ export class AppliedEffects {
     // A fork already has a history, so it is hydrated like an existing run.
     const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
     if (executor !== null) {
-      this.#dispatcher.started(slot, executor);
+      this.#dispatcher.started(executor);
       executor.append(event);
     } else if (this.#cachedRuns.definitionOf(slot) === undefined) {
       const { workflowId, workflowName, workflowVersion } = run;

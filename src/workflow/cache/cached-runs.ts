@@ -242,6 +242,8 @@ export class CachedRuns {
     slot.tasks.clear();
     const { workflowId } = run;
     const seq = run.pauseSeq ?? run.lastSeq;
+    // The slot stays if the run wakes before it is suspended, and a paused run may have an interrupted attempt that only its task knew.
+    slot.oldThrough = seq;
     const { dispatcher, proposals } = this.#options;
     if (dispatcher.term !== null && !isParked(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
@@ -427,12 +429,12 @@ export class RunSlots {
     if (known !== undefined) return known;
     const run = this.active(name);
     if (run === undefined) return undefined;
-    // Operations that were pending when the run was suspended are in the state.
-    return this.add(run, run.parkedThrough ?? Infinity);
+    // No leader has executed the function beyond the event at which the run was suspended.
+    return this.add(run, run.parkedThrough ?? run.lastSeq);
   }
 
   /** Creates the slot of an active run; see {@link RunSlot.oldThrough}. */
-  add(run: ActiveRun, oldThrough: number = Infinity): RunSlot {
+  add(run: ActiveRun, oldThrough: number = run.lastSeq): RunSlot {
     const slot = new RunSlot(run);
     slot.oldThrough = oldThrough;
     // The function of a paused run has not seen the events after the pause.

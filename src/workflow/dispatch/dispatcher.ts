@@ -47,7 +47,7 @@ import { SlowSteps } from "./slow-steps.ts";
 import type { StepDependencies } from "./step-link.ts";
 import type { StepCalls } from "./step-run.ts";
 import { type OwnAttempt, StepTask } from "./step-task.ts";
-import { mayHaveStarted, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
 
@@ -162,11 +162,10 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   // ---- executor events
 
   /** Called for a run that was started in this term, so no earlier leader has dispatched it. */
-  started(slot: RunSlot, executor: RunExecutor): void {
+  started(executor: RunExecutor): void {
     if (this.term === null) return;
     executor.lead.dispatchFrom = -1;
     executor.lead.isLive = true;
-    slot.dispatchedIn = this.term;
   }
 
   /** Called when a turn of a run has drained. */
@@ -202,8 +201,6 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     const mayEnd = !(this.#isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) executor.lead.isLeftAlone = true;
     else for (const operation of executor.pending()) this.#task(slot, operation);
-    // Held steps get their tasks at the release, and may have started before the backup.
-    if (!this.#isClusterHeld) slot.dispatchedIn = this.term;
   }
 
   // ---- state changes
@@ -290,10 +287,6 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   proposeOwn(slot: RunSlot, command: Command, owner: ProposalOwner): void {
     this.#own.propose(slot, command, owner);
-  }
-
-  mayHaveStarted(task: Task): boolean {
-    return mayHaveStarted(task, this.term);
   }
 
   mayStart(task: Task): boolean {

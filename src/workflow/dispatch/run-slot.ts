@@ -37,12 +37,9 @@ export class RunSlot {
   cachedBytes: number | null = null;
   /** With `replay: "always"`: seq through which its function has been replayed. */
   replayedThrough = -1;
-  /** Last term in which this node dispatched its operations; null if it never has. */
-  dispatchedIn: number | null = null;
   /**
-   * Seq of the last event that may have existed when this node's term started. No earlier leader has dispatched what the function calls
-   * after a later event. For a run that was suspended then, it is the seq at which it was suspended, because its pending operations are in
-   * the state.
+   * Seq of the last event that the function may have consumed when the run last lost its tasks: before this node's term, or by eviction.
+   * No earlier task has existed for what the function calls after a later event.
    */
   oldThrough: number = Infinity;
   /** Seq of the last event that is not new to this node, or that a fork has copied. A graph emits no events up to it. */

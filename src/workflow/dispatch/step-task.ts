@@ -43,6 +43,7 @@ import {
   failedOutcome,
   interruption,
   lateOutcome,
+  mayHaveStarted,
   refOf,
   reportedDuration,
   reportFailure,
@@ -72,7 +73,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   readonly #placement: StepPlacement | null;
   /** Latest attempt that this task has started or recorded; null before the first. */
   #newest: number | null = null;
-  /** Whether an earlier leader may have started an attempt. Cached, because the answer would be false after this task has had to wait. */
+  /** Whether an earlier task may have started an attempt. Cached, because this task's own commands change the answer. */
   #mayHaveStarted: boolean | null = null;
   /** The attempt whose start is recorded but whose function has not been called yet; otherwise null. */
   #recordedAttempt: number | null = null;
@@ -126,7 +127,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   start(): void {
     if (this.#state !== "ready") return;
-    this.#mayHaveStarted ??= this.#host.mayHaveStarted(this);
+    this.#mayHaveStarted ??= mayHaveStarted(this);
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
     const mayReattach = known !== undefined && this.#newest === null;

@@ -88,8 +88,6 @@ export interface TaskHost extends StepNode {
   propose(command: Command, task: Task, owner: ProposalOwner): void;
   /** Returns the operation's record in the state, if any. */
   recordOf(task: Task): OperationRecord | undefined;
-  /** Whether an attempt of this step may have started, and not ended, under an earlier leader or in an earlier process on this node. */
-  mayHaveStarted(task: Task): boolean;
   /** Returns false while no function may start; the dispatcher calls `begin` again later. */
   mayStart(task: Task): boolean;
   /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
@@ -196,15 +194,10 @@ export function reportedDuration(tookMs: number, host: TaskHost): number | undef
   return tookMs > 0 && host.hasMoreToReport ? tookMs : undefined;
 }
 
-/** Whether an attempt of a step may have started, and not ended, before this node's `term`. */
-export function mayHaveStarted(
-  { slot, operation }: Pick<Task, "slot" | "operation">,
-  term: number | null,
-): boolean {
+/** Whether an earlier task of a step, on any node, may have started an attempt that has not ended. */
+export function mayHaveStarted({ slot, operation }: Task): boolean {
   const known = slot.run.pending(operation.key);
-  if (known === undefined) {
-    return slot.dispatchedIn !== term && operation.calledBehind <= slot.oldThrough;
-  }
+  if (known === undefined) return operation.calledBehind <= slot.oldThrough;
   const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
   // The start of every attempt is recorded except the first, which may have sent a heartbeat.
   return startedAttempt > 0 || (known.attempt === 0 && hasHeartbeat);
