@@ -496,6 +496,21 @@ export function addAuditCommands(raftwork: Command): void {
     });
 }
 
+/** Adds `postgres sql`, for programs that may not create tables. Its statements can be run twice. */
+export function addPostgresCommands(raftwork: Command): void {
+  const postgres = raftwork.command("postgres").description("prepare a PostgreSQL database");
+  postgres
+    .command("sql")
+    .description("print the statements that create Raftwork's tables")
+    .option("--schema <name>", "schema of the tables", "raftwork")
+    .action(async (flags: { schema: string }) => {
+      const { checkSchema, quoted } = await import("../postgres/schema.ts");
+      const { stepsSql } = await import("../postgres/transactions.ts");
+      const schema = checkSchema("--schema", flags.schema);
+      process.stdout.write(`create schema if not exists ${quoted(schema)};\n${stepsSql(schema)}\n`);
+    });
+}
+
 /** Adds the flags of every command that calls a server. */
 function withServerFlags(
   command: Command,

@@ -9,6 +9,7 @@ import { CommandError, EXIT } from "./command-error.ts";
 import {
   addAuditCommands,
   addBackupCommand,
+  addPostgresCommands,
   addRunCommands,
   addScheduleCommands,
   addServerCommands,
@@ -114,6 +115,7 @@ function program(): Command {
       createToken(name, options);
     });
   addAuditCommands(raftwork);
+  addPostgresCommands(raftwork);
   addBackupCommand(raftwork);
   addDirectoryCommands(raftwork);
   addRunCommands(raftwork);

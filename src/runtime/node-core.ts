@@ -19,7 +19,7 @@ import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
 import type { Keys } from "../storage/encryption/cipher.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
-import type { IdSource } from "../util/ids.ts";
+import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { QueryCalls } from "../workflow/calls/query-calls.ts";
@@ -98,6 +98,9 @@ export type WorkflowSideOptions = Omit<
   | "isGathered"
   | "openRunQueue"
 >;
+
+/** The client of steps. `raftwork/postgres` reaches the node through it. */
+export type StepClient = RunClient & { core: () => NodeCore; hasSeededIds: boolean };
 
 /** A guard that is closed when the node shuts down cleanly. */
 interface CloseableGuard extends RunGuard {
@@ -367,8 +370,8 @@ export class NodeCore {
   }
 
   /** Creates the client for steps. It has the runtime's calls on runs, but cannot close the runtime. */
-  #stepClient({ ids, callTimeoutMs = CALL_TIMEOUT_MS }: WorkflowSideOptions): RunClient {
-    return new RunClient({
+  #stepClient({ ids, callTimeoutMs = CALL_TIMEOUT_MS }: WorkflowSideOptions): StepClient {
+    const client = new RunClient({
       service: () => this.group.calls,
       registry: this.registry,
       ids,
@@ -378,6 +381,7 @@ export class NodeCore {
       nodeId: this.nodeId,
       nodeIds: () => this.memberIds(),
     });
+    return Object.assign(client, { core: () => this, hasSeededIds: ids instanceof SeededIds });
   }
 
   /** Returns the error for calls on a closed node, with the node's failure as its cause, if any. */

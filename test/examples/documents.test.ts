@@ -11,6 +11,7 @@ import { format } from "node:util";
 import * as raftwork from "raftwork";
 import * as ai from "raftwork/ai";
 import * as config from "raftwork/config";
+import * as postgres from "raftwork/postgres";
 import * as server from "raftwork/server";
 import * as testing from "raftwork/testing";
 import ts from "typescript";
@@ -26,7 +27,14 @@ const guide = readdirSync(join(root, "docs/guide"), { recursive: true, encoding:
 const pages = guide.filter((name) => name.endsWith(".md")).sort();
 const programs = ["README.md", ...pages.map((name) => `docs/guide/${name}`)].flatMap(programsOf);
 /** Folders with the public calls. */
-const sources = ["src/ai", "src/api", "src/graph", "src/runtime", "src/testing"].flatMap((folder) =>
+const sources = [
+  "src/ai",
+  "src/api",
+  "src/graph",
+  "src/postgres",
+  "src/runtime",
+  "src/testing",
+].flatMap((folder) =>
   readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .map((name) => `${folder}/${name}`),
@@ -98,6 +106,7 @@ async function run({ name, runs }: Program): Promise<string> {
     },
     "raftwork/ai": ai,
     "raftwork/config": config,
+    "raftwork/postgres": postgres,
     "raftwork/server": { ...server, serve: serveAnywhere },
     "raftwork/testing": testing,
   };

@@ -76,6 +76,7 @@ const EXAMPLE_BEGIN = [
   'import { WorkflowRuntime } from "raftwork"; ',
   'import { durable, uiResponse } from "raftwork/ai"; ',
   'import { connect } from "raftwork/client"; ',
+  'import { postgresLog, transactions } from "raftwork/postgres"; ',
   'import { generateText, tool } from "ai"; import { z } from "zod"; ',
   'import type { WorkflowContext, WorkflowDefinition, WorkflowRun } from "raftwork"; ',
   'import { recordHistory, replayHistory, TestCluster, TestRuntime } from "raftwork/testing"; ',

@@ -71,6 +71,10 @@ test("agents use the SDK's types, and load none of its code", async () => {
   expect(await packagesWith("ai.js")).toEqual(own);
 });
 
+test("importing raftwork/postgres does not load pg", async () => {
+  expect(await packagesWith("postgres.js")).not.toContain("pg");
+});
+
 test("a client loads no package, and protobufjs only to read a history", async () => {
   const use = (call: string): string => `async ({ connect }) => {
     const fetch = async (_url, { headers }) =>

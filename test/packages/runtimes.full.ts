@@ -46,7 +46,9 @@ test("with `module: commonjs` TypeScript finds the types of all entries, and the
     "tsconfig.json": JSON.stringify({ compilerOptions: options, files: ["main.ts"] }),
     "main.ts": `${program("./data-commonjs")}
 import { readConfig } from "raftwork/config";
+import { transactions } from "raftwork/postgres";
 import { recordHistory } from "raftwork/testing";
+console.assert(typeof transactions === "function");
 console.assert(typeof readConfig === "function" && typeof recordHistory === "function");
 `,
   });

@@ -6,7 +6,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import pg from "pg";
+import { Client } from "pg";
 import { vi } from "vitest";
 import { EVENTUALLY } from "./waiting.ts";
 
@@ -47,8 +47,9 @@ export async function freePort(): Promise<number> {
 }
 
 /** Runs statements on a connection of their own, and returns the rows. */
+// oxlint-disable-next-line typescript/no-explicit-any -- the columns depend on the statement
 export async function query(url: string, text: string, values?: unknown[]): Promise<any[]> {
-  const client = new pg.Client(url);
+  const client = new Client(url);
   client.on("error", () => undefined);
   await client.connect();
   try {

@@ -84,6 +84,10 @@ export class StepRun implements StepContext {
     return this.#idempotencyKey;
   }
 
+  get activeRun(): ActiveRun {
+    return this.#options.run;
+  }
+
   get fencingToken(): FencingToken {
     const { node, term } = this.#options;
     return new LeaderFencingToken({ group: node.group, term, attempt: this.attempt });

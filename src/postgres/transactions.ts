@@ -1,0 +1,234 @@
+/**
+ * Steps that write to the user's database exactly once: a step's key and result commit with its writes, and a later attempt returns that
+ * result. Invariant: only the cluster that wrote a key removes it, after a linearizable read has shown that its run has ended.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import type { StepContext, StepFn } from "../api/context.ts";
+import { describeValue, oneOf, optionsObject } from "../api/options.ts";
+import { DatabaseMismatchError, InvalidArgumentError } from "../errors/index.ts";
+import { decodePayload, encodeChecked } from "../model/payload-codec.ts";
+import type { NodeCore, StepClient } from "../runtime/node-core.ts";
+import { hexOfId } from "../util/slab.ts";
+import { catchRejection } from "../util/thenable.ts";
+import type { StepRun } from "../workflow/dispatch/step-run.ts";
+import { codeOf, databaseError } from "./errors.ts";
+import { checkSchema, quoted } from "./schema.ts";
+
+export interface TransactionOptions {
+  /** Schema of the table `steps`. @defaultValue "raftwork" */
+  schema?: string | undefined;
+  /** Isolation level. @defaultValue that of the database */
+  isolation?: "read committed" | "repeatable read" | "serializable" | undefined;
+}
+
+/** Transactions on one pool. */
+export interface Transactions<Client> {
+  /** Returns a step function whose writes through `tx` commit exactly once. `fn` may be called again after a rollback. */
+  transaction<T>(fn: (tx: Client, step: StepContext) => T | Promise<T>): StepFn<T>;
+}
+
+/** A `Pool` of `pg`. Both overloads are declared so that `Client` is inferred from the first. */
+type Pool<Client> = { totalCount: number; connect(): Promise<Client>; connect(done: never): void };
+type Rows = Record<string, string | null>[];
+interface PgClient extends NodeJS.EventEmitter {
+  query(...args: unknown[]): Promise<{ rows: Rows }>;
+  release(destroy: boolean): void;
+}
+type Work = (client: PgClient) => Promise<unknown>;
+/** One call of the user's function. `failure` is the last error of its statements, even if it was caught or wrapped. */
+type Call = { step: StepRun; fn: (tx: never, step: StepRun) => unknown; failure?: unknown };
+
+const DATABASE = "of the pool";
+const LEVELS = ["read committed", "repeatable read", "serializable"] as const;
+const CONTROL = /^\s*(?:(begin|start)|(commit|end)|rollback|abort)(\s+(work|transaction))?[\s;]*$/i;
+const TRIES_MAX = 10;
+/** Keys outlive their runs for the sake of restored backups, and of abandoned attempts on stalled nodes. */
+const KEEP_UNTIL = "now() + interval '7 days'";
+const SWEEP_INTERVAL_MS = 60_000;
+const SWEEP_KEYS_MAX = 1000;
+const READ_BOUNDS = { timeoutMs: 10_000, abortSignal: undefined };
+/** Attempts that have a transaction. A second one would find the key of the first. */
+const started = new WeakSet<StepContext>();
+
+/** Returns the statements that create the table in an existing schema. The name of its primary key is its version. */
+export function stepsSql(schema: string): string {
+  return `create table if not exists ${quoted(schema)}.steps (
+  key text constraint steps_v1 primary key, result bytea, keep_until timestamptz not null,
+  cluster text not null, workflow_id text not null, run_id text not null);
+create index if not exists steps_keep_until on ${quoted(schema)}.steps (cluster, keep_until);`;
+}
+
+/** Returns transactions on a `Pool` of `pg`, for use as steps. Connects when the first one runs. @throws {InvalidArgumentError} */
+export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Transactions<C> {
+  if (typeof pool?.totalCount !== "number") refuse("pool", "a pg.Pool", `type ${typeof pool}`);
+  const { isolation } = optionsObject("transactions", options, { known: ["schema", "isolation"] });
+  if (isolation !== undefined) oneOf("transactions.isolation", isolation, LEVELS);
+  const schema = checkSchema("transactions.schema", options?.schema);
+  const table = `${quoted(schema)}.steps`;
+  const sweptAt = new WeakMap<NodeCore, number>();
+  let hasTable = false;
+
+  async function run(step: StepRun, fn: Call["fn"]): Promise<unknown> {
+    if (!step?.activeRun) refuse("step", "the context that ctx.step passes", describeValue(step));
+    if (started.has(step)) refuse("the transaction", "the only one of its step", "a second one");
+    started.add(step);
+    const commit: Work = async (client) => {
+      if (!hasTable) await ensureTable(client, schema);
+      hasTable = true;
+      for (let tries = 1; ; tries += 1) {
+        const call: Call = { step, fn };
+        try {
+          await sql(client, isolation ? `begin isolation level ${isolation}` : "begin");
+          return await commitOnce(client, table, call);
+        } catch (error) {
+          if (codeOf((error as Error | null)?.cause) === "42P01") hasTable = false;
+          const isConflict = [error, call.failure].some((one) => /^40(001|P01)$/.test(codeOf(one)));
+          if (!isConflict || tries === TRIES_MAX) throw error;
+        }
+        await sql(client, "rollback");
+        await delay(Math.random() * 2 ** tries);
+      }
+    };
+    const result = await borrow(pool, commit, step.abortSignal);
+    const core = (step.client as StepClient).core();
+    if (performance.now() - (sweptAt.get(core) ?? -Infinity) < SWEEP_INTERVAL_MS) return result;
+    sweptAt.set(core, performance.now());
+    void borrow(pool, (client) => sweep(client, table, core)).catch((err: unknown) => {
+      if (core.lifecycle === "open") core.logger.warn({ err, table }, "failed to remove old keys");
+    });
+    return result;
+  }
+
+  function transaction<T>(fn: Call["fn"]): StepFn<T> {
+    if (typeof fn !== "function") refuse("the transaction", "a function", describeValue(fn));
+    return (step) => run(step as StepRun, fn) as Promise<T>;
+  }
+  return { transaction };
+}
+
+/** Completes a transaction that has begun. Unlike an update, an upsert takes no predicate lock, so unrelated steps never conflict. */
+async function commitOnce(client: PgClient, table: string, call: Call): Promise<unknown> {
+  const { core, hasSeededIds, payloadBytesMax: limitBytes } = call.step.client as StepClient;
+  const { clusterId } = core().clusterAdmin.info();
+  // Test runtimes with the same seed have the same idempotency keys.
+  const key = call.step.idempotencyKey + (hasSeededIds ? `/${clusterId}` : "");
+  const row = [key, clusterId, call.step.activeRun.workflowId, hexOfId(call.step.activeRun.runId)];
+  const insert = `insert into ${table} (key, cluster, workflow_id, run_id, result, keep_until) select $1, $2, $3, $4, $5, ${KEEP_UNTIL}`;
+  // Waits for another transaction that has the key. The start time identifies this one.
+  const claim = `${insert} on conflict do nothing returning extract(epoch from now())::text as began`;
+  const [claimed] = await sql(client, claim, [...row, null]);
+  if (claimed === undefined) {
+    const select = `select encode(result, 'hex') as hex from ${table} where key = $1`;
+    const hex = (await sql(client, select, [key]))[0]?.["hex"];
+    if (!hex) refuse("the transaction", "left open by its function", "an earlier commit");
+    await sql(client, "rollback");
+    return decodePayload(Buffer.from(hex, "hex"), "result");
+  }
+  const result = encodeChecked(await callFunction(client, call), { field: "result", limitBytes });
+  const store = `${insert} where extract(epoch from now())::text = $6 on conflict (key) do update set result = $5 returning key`;
+  const values = [...row, Buffer.from(result.payload), claimed["began"]];
+  const [stored] = await sql(client, store, values).catch((error: Error) => {
+    if (codeOf(error.cause) !== "25P02") throw error;
+    refuse("a failed statement", "rethrown or undone by a savepoint", "neither", call.failure);
+  });
+  if (!stored) refuse("the transaction", "left open by its function", "a commit or rollback");
+  await sql(client, "commit");
+  return result.value;
+}
+
+/** Calls the user's function with a client that works only until it returns, and on which nested transactions are savepoints. */
+async function callFunction(client: PgClient, call: Call): Promise<unknown> {
+  let isOpen = true;
+  let depth = 0;
+  const query = (statement: string | { text?: string }, ...rest: unknown[]): unknown => {
+    if (!isOpen) refuse("tx", "used before its function returns", "a later query");
+    const word = CONTROL.exec(typeof statement === "string" ? statement : `${statement?.text}`);
+    if (word?.[1]) statement = `savepoint nested_begin_${++depth}`;
+    else if (word) statement = `${word[2] ? "release" : "rollback to"} nested_begin_${depth--}`;
+    const result = client.query(statement, ...rest);
+    catchRejection(result, (error) => {
+      if (codeOf(error) !== "25P02") call.failure = error;
+    });
+    return result;
+  };
+  const own = new Map<unknown, unknown>(Object.entries({ query, release: () => {} }));
+  const tx = new Proxy(client, { get: (_, name) => own.get(name) ?? Reflect.get(client, name) });
+  try {
+    return await call.fn(tx as never, call.step);
+  } finally {
+    isOpen = false;
+  }
+}
+
+/** Creates the table if it is missing. That fails if another process creates the schema or the table at the same time. */
+async function ensureTable(client: PgClient, schema: string, triesLeft = 3): Promise<void> {
+  const inspect = `select relname, conname from pg_namespace n left join pg_class c on relnamespace = n.oid and relname = 'steps'
+    left join pg_constraint on conrelid = c.oid and contype = 'p' where nspname = $1`;
+  const [found] = await sql(client, inspect, [schema]);
+  if (found?.["conname"] === "steps_v1") return;
+  if (found?.["relname"]) {
+    const reason = `expected ${schema}.steps to have the primary key steps_v1, got ${found["conname"] ?? "none"}. Upgrade Raftwork, or choose another schema`;
+    throw new DatabaseMismatchError({ database: DATABASE, reason });
+  }
+  // With `if not exists`, a statement still needs its privilege, and waits for the transactions on an existing table.
+  const create = `${found ? "" : `create schema ${quoted(schema)};`}${stepsSql(schema)}`;
+  await sql(client, create.replaceAll(" if not exists", "")).catch((error: unknown) =>
+    triesLeft > 1 ? ensureTable(client, schema, triesLeft - 1) : Promise.reject(error),
+  );
+}
+
+/** Removes the expired keys of ended runs, and extends those of active runs. */
+async function sweep(client: PgClient, table: string, core: NodeCore): Promise<void> {
+  const select = `select key, workflow_id from ${table} where cluster = $1 and keep_until < now() order by keep_until limit ${SWEEP_KEYS_MAX} for update skip locked`;
+  const change = `with kept as (update ${table} set keep_until = ${KEEP_UNTIL} where key = any($1) and run_id = any($2))
+    delete from ${table} where key = any($1) and run_id <> all($2)`;
+  await sql(client, "begin isolation level read committed");
+  const rows = await sql(client, select, [core.clusterAdmin.info().clusterId]);
+  const ids = rows.map((row) => `${row["workflow_id"]}`);
+  if (ids.length > 0) {
+    const active = await core.group.calls.readMachine(READ_BOUNDS, (machine) =>
+      ids.flatMap((id) => machine.activeRun(id) ?? []).map(({ runId }) => hexOfId(runId)),
+    );
+    await sql(client, change, [rows.map((row) => row["key"]), active]);
+  }
+  await sql(client, "commit");
+  if (rows.length === SWEEP_KEYS_MAX) await sweep(client, table, core);
+}
+
+/** Lends a connection to `work`, and rolls back if that fails. An abort closes the connection, which also rolls back. */
+async function borrow(pool: Pool<unknown>, work: Work, signal?: AbortSignal): Promise<unknown> {
+  const connected = pool.connect() as Promise<PgClient>;
+  const client = await connected.catch((error) => Promise.reject(databaseError(error, DATABASE)));
+  let isReleased = false;
+  const release = (destroy: boolean): void => {
+    if (!isReleased) client.off("error", close).release(destroy);
+    isReleased = true;
+  };
+  const close = (): void => release(true);
+  // Without a listener, a lost connection would end the process.
+  client.on("error", close);
+  signal?.addEventListener("abort", close);
+  try {
+    signal?.throwIfAborted();
+    return await work(client);
+  } catch (error) {
+    await client.query("rollback").catch(close);
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", close);
+    release(false);
+  }
+}
+
+/** Runs a statement of Raftwork's own. Conflicts are not translated, nor are errors of the user's deferred constraints and triggers. */
+async function sql(client: PgClient, text: string, values?: unknown[]): Promise<Rows> {
+  const unchanged = text === "commit" ? /^(?!08|5[378]|EPIPE)\w{5}$/ : /^40/;
+  const { rows } = await client.query(text, values).catch((error: unknown) => {
+    throw unchanged.test(codeOf(error)) ? error : databaseError(error, DATABASE);
+  });
+  return rows;
+}
+
+function refuse(field: string, expected: string, found: string, cause?: unknown): never {
+  throw new InvalidArgumentError({ field, expected, found }, cause ? { cause } : {});
+}
