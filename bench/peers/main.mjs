@@ -12,7 +12,14 @@ import { parseArgs } from "node:util";
 import { FIGURES, median } from "./workloads.mjs";
 
 /** The rows of the table: a file in contestants/ and a number of nodes. The first with each number is the base of the ratios. */
-const CONTESTANTS = ["raftwork:1", "dbos:1", "restate:1", "raftwork:3", "restate:3"];
+const CONTESTANTS = [
+  "raftwork:1",
+  "raftwork-postgres:1",
+  "dbos:1",
+  "restate:1",
+  "raftwork:3",
+  "restate:3",
+];
 const USAGE = `Usage: node bench/peers/main.mjs [options]
 
   --rounds 3      turns of each contestant; figures are their medians

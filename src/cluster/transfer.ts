@@ -38,6 +38,8 @@ export interface TransferDependencies extends TransferParts {
   readonly leaderNodeId: () => string | null;
   /** Aborted when the node closes, which ends the retries. */
   readonly abortSignal: AbortSignal;
+  /** Names the database that has the log, if one does. */
+  readonly database?: string | undefined;
 }
 
 /** Delay before a retry, in ms. */
@@ -110,7 +112,7 @@ export async function transferLeadership(
     const leftMs = deadline - scheduler.now();
     if (leftMs <= 0) {
       const found = "did not transfer leadership in time";
-      throw new NoQuorumError({ group: ONLY_GROUP, found });
+      throw new NoQuorumError({ group: ONLY_GROUP, found, database: dependencies.database });
     }
     const answer = await requestTransfer(request, leftMs, dependencies);
     if (answer.outcome === "leads") return answer.nodeId;

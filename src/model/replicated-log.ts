@@ -134,6 +134,8 @@ export interface LogPosition {
 /** The log of one group on one node. */
 export interface ReplicatedLog {
   readonly group: number;
+  /** Names the database that has the log, for error messages; undefined if the nodes have it. */
+  readonly database?: string | undefined;
   /** The state on disk. The host puts its overlay on top of it. */
   readonly diskState: StateReader;
   /** Opens the stream. Called once, with the machine time of the loaded state (0 in an empty group), from which the log clock continues. */

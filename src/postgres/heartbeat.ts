@@ -57,10 +57,11 @@ const LEASE = "$1 * interval '1 millisecond'";
 const REMOVE_STALE = `delete from raftwork.node where name = $2 and seen < now() - ${LEASE}`;
 const REGISTER = `insert into raftwork.node as node (name, boot, address, level, labels) values ($1, $2, $3, $4, $5)
   on conflict (name) do update set seen = now() where node.boot = $2 returning id, ${DURABLY}, pg_notify($6, 'nodes')`;
+/** Without the limit, the planner expects hundreds of rows until the table is analyzed, and may compile the statement every time. */
 const BEAT = `with beat as (update raftwork.node set seen = now() where boot = $1)
   select term, holder, successor, until <= now() as expired, node.id, name, boot = $1 as own, address, level, labels, removed,
     seen::text, extract(epoch from now() - seen) * 1000 as age
-  from raftwork.cluster left join raftwork.node on true order by node.id`;
+  from (select * from raftwork.cluster limit 1) cluster left join raftwork.node on true order by node.id`;
 const ACQUIRE = `update raftwork.cluster set term = term + 1, holder = $2, successor = 0, until = now() + ${LEASE}
   where until <= now() or $2 in (holder, successor) returning term, ${DURABLY}, pg_notify($3, 'nodes')`;
 const RENEW = `update raftwork.cluster set until = now() + ${LEASE} where term = $2 and holder = $3 returning ${DURABLY}`;

@@ -80,7 +80,7 @@ export class PostgresHost implements RaftHost {
   readonly stepLink: StepLink;
   readonly encryption = null;
   remoteDefinitions: RemoteRegistry | null = null;
-  readonly #options: PostgresHostOptions & Dependencies;
+  readonly #options: PostgresHostOptions & Pick<Dependencies, "channel">;
   readonly #state: LocalState;
   readonly #heartbeat: Heartbeat;
   readonly #messages: Messages;
@@ -97,20 +97,31 @@ export class PostgresHost implements RaftHost {
   #stopping: Promise<void> | null = null;
 
   private constructor(
-    options: PostgresHostOptions & Dependencies,
-    { log, state, limits }: { log: PostgresLog; state: LocalState; limits: Limits },
+    options: PostgresHostOptions,
+    { log, state, shared }: { log: PostgresLog; state: LocalState; shared: Dependencies },
   ) {
     const { nodeId, direct, logger } = options;
-    this.#options = options;
+    this.#options = { ...options, channel: shared.channel };
     this.#state = state;
     this.log = log;
-    this.limits = limits;
+    this.limits = checkLimits(options.limits);
     const labels = options.labels?.slice(0, LABELS_MAX);
     const self = { nodeId, labels, address: direct?.address ?? "", commandLevel: COMMAND_LEVEL };
-    this.#heartbeat = new Heartbeat({ ...options, log, self, onBeat: () => this.#beaten() });
-    this.#messages = new Messages(options, this.#heartbeat);
-    this.#trimming = new Trimming({ ...options, log, openSnapshot: () => this.openSnapshot() });
-    this.#membership = new Job("membership", options, () => this.#updateMembers());
+    this.#heartbeat = new Heartbeat({
+      ...options,
+      ...shared,
+      log,
+      self,
+      onBeat: () => this.#beaten(),
+    });
+    this.#messages = new Messages(shared, this.#heartbeat);
+    this.#trimming = new Trimming({
+      ...options,
+      ...shared,
+      log,
+      openSnapshot: () => this.openSnapshot(),
+    });
+    this.#membership = new Job("membership", shared, () => this.#updateMembers());
     const calls = { transport: this.#transport, logger };
     this.link = linkToLeaders(calls, (replicaId) => this.nodeIdOf(replicaId));
     this.stepLink = {
@@ -125,12 +136,13 @@ export class PostgresHost implements RaftHost {
 
   /** Brings the local state within reach of the log. */
   static async open(options: PostgresHostOptions): Promise<PostgresHost> {
-    const { backend, clusterId } = options;
-    const channel = `raftwork_${clusterId}`;
-    const parts = { ...options, channel, onFatal: (error: unknown) => host.fail(error) };
+    const { database, backend, clusterId, scheduler, logger } = options;
+    const onFatal = (error: unknown): void => host.fail(error);
+    const onAppended = (): void => host.#trimming.check();
+    const shared = { database, channel: `raftwork_${clusterId}`, scheduler, logger, onFatal };
     const [state, limits] = [new LocalState(backend, clusterId), checkLimits(options.limits)];
-    const log = await PostgresLog.load({ ...parts, state, limits });
-    const host: PostgresHost = new PostgresHost(parts, { log, state, limits });
+    const log = await PostgresLog.load({ ...shared, state, limits, onAppended });
+    const host: PostgresHost = new PostgresHost(options, { log, state, shared });
     return host;
   }
 
@@ -285,6 +297,7 @@ export class PostgresHost implements RaftHost {
       transport: this.#transport,
       replica: leadershipOf(this.#heartbeat, () => this.#members()),
       abortSignal: this.#closing.signal,
+      database: this.log.database,
       leaderNodeId: () => this.nodeIdOf(this.#leader.leaderReplicaId),
       isConnected: (id: string) =>
         this.#heartbeat.nodes.some((node) => node.nodeId === id && node.isConnected),

@@ -45,6 +45,8 @@ import { HASH_BYTES, ORIGIN } from "./tables.ts";
 export interface PostgresLogParts extends Dependencies {
   readonly state: LocalState;
   readonly limits: Limits;
+  /** Called after each entry that this node has appended. @defaultValue none */
+  readonly onAppended?: (() => void) | undefined;
 }
 
 interface Entry extends Position {
@@ -131,6 +133,10 @@ export class PostgresLog implements ReplicatedLog {
     const log = new PostgresLog(parts);
     await log.#read();
     return log;
+  }
+
+  get database(): string {
+    return this.#parts.database.name;
   }
 
   get diskState(): StateReader {
@@ -387,6 +393,7 @@ export class PostgresLog implements ReplicatedLog {
       this.appendedBytes += bytes.length + ROW_BYTES;
       if (this.#term === 0) this.#events.push({ type: "becameLeader", term, firstIndex: index });
       this.#term = term;
+      this.#parts.onAppended?.();
     } else {
       if (term > this.#leaseTerm && this.#leaseTerm !== 0) this.stepDown();
       if (bytes.length > 0) this.#clock.observe(batchMachineTime(bytes));

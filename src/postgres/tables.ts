@@ -75,6 +75,7 @@ const MISSING_PRIVILEGES = `select privilege || ' on ' || name as missing
   from unnest($2::text[]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
   where not has_table_privilege($1 || '.' || name, privilege)`;
 const NO_TABLE = "42P01";
+const NO_COLUMN = "42703";
 /** Errors of a node that loses the race to create the tables, or whose schema has a table of the same name. */
 const EXISTS = ["23505", "42P06", "42P07", "42710"];
 
@@ -96,7 +97,10 @@ export async function openTables(database: Database, schema: string): Promise<st
       mismatch(`it has another table named ${TABLES.join(" or ")}; choose another schema`);
   }
   if (rows.length === 0) {
-    await unless(["42703"], database.query(INITIALIZE, [randomUUID(), randomBytes(HASH_BYTES)]));
+    await unless(
+      [NO_TABLE, NO_COLUMN],
+      database.query(INITIALIZE, [randomUUID(), randomBytes(HASH_BYTES)]),
+    );
     rows = await read();
   }
   const { version = "none", id = "" } = rows?.[0] ?? {};

@@ -16,7 +16,7 @@ const INTERVAL_MS = 3_600_000;
 const SNAPSHOT_MULTIPLE = 2;
 const SIZES = `select extract(epoch from now() - snapshot_at) * 1000 as age,
   (select sum(length(bytes) + ${ROW_BYTES}) from raftwork.log where idx > snapshot_idx) as log,
-  (select sum(length(bytes)) from raftwork.snapshot where id = snapshot) as snapshot from raftwork.cluster`;
+  (select sum(length(bytes)) from raftwork.snapshot where id = snapshot) as snapshot from raftwork.cluster limit 1`;
 const SWEEP_MESSAGES =
   "delete from raftwork.message where to_node not in (select id from raftwork.node)";
 

@@ -43,6 +43,7 @@ import type { DataCipher } from "../storage/encryption/data-cipher.ts";
 import { type KeyRecord, RESTORED_FORMAT_VERSION } from "../storage/journal/records.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { expectRestorable, restoreDirectory } from "../storage/restore.ts";
+import { checkEncryption } from "./host/encryption-options.ts";
 import { hasData } from "./host/option-expansion.ts";
 import type { NodeCore } from "./node-core.ts";
 import { openKeys } from "./node-parts.ts";
@@ -94,7 +95,9 @@ export async function restore(
   ) => Promise<void>,
 ): Promise<BackupInfo> {
   const known = ["dataDir", "nodeId", "encryption", "log"];
-  const checked = checkOptions(optionsObject("restore", options, { known }), process.env);
+  // With `log`, which excludes encryption, the keys only decrypt the backup.
+  const { encryption, ...target } = optionsObject("restore", options, { known });
+  const checked = { ...checkOptions(target, process.env), encryption: checkEncryption(encryption) };
   const { dataDir, nodeId, logger, externalLog } = checked;
   const chunks = chunksOf(checkedPath(file));
   try {

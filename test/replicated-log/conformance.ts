@@ -194,12 +194,15 @@ export function testReplicatedLog(open: (size: number) => Promise<Harness>, seed
 
   scenario("a snapshot replaces the state of a node that lags or is new", 3, async (c) => {
     await c.settle();
-    await c.stop(3);
-    for (let count = 0; count < 30; count += 1) await c.commit();
-    await c.settle();
-    await c.finish(c.harness.trim());
-    const host = await c.start(3);
+    const host = c.host(3);
     const old = { appliedIndex: 1_000_000, generation: host.generation };
+    c.harness.isolate(3, true);
+    for (let count = 0; count < 30; count += 1) await c.commit(host);
+    const { index } = await c.commit(host);
+    await c.until(() => [1, 2].every((id) => c.host(id).appliedIndex >= index));
+    await c.finish(Promise.all([1, 2].map((id) => c.host(id).log.flushed())));
+    await c.finish(c.harness.trim());
+    c.harness.isolate(3, false);
     await c.start(4);
     await c.settle();
     expect(host.generation).toBeGreaterThan(old.generation);

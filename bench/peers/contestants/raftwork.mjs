@@ -23,7 +23,7 @@ async function parallel(ctx, run) {
   return checksum(await Promise.all(steps));
 }
 
-async function open({ packed, directory, nodes }, number) {
+async function open({ packed, directory, nodes, database }, number) {
   const require = createRequire(join(packed, "package.json"));
   const { defineWorkflow, WorkflowRuntime } = require("raftwork");
   const workflows = {
@@ -37,6 +37,7 @@ async function open({ packed, directory, nodes }, number) {
   const member = { nodeId: `n${number}`, listen: { port: 7000 + number } };
   const runtime = await WorkflowRuntime.open({
     dataDir: join(directory, member.nodeId),
+    log: database && require("raftwork/postgres").postgresLog({ url: database.url }),
     workflows: Object.values(workflows),
     ...(nodes > 1 && { ...member, cluster: { initialNodes } }),
   });
@@ -60,7 +61,7 @@ export async function start(plan) {
     await retry(() => runtime.cluster.transfer({ to: "n0" }).then(expectLeader));
   }
   return {
-    title: `Raftwork ${version}`,
+    title: `Raftwork ${version}${plan.database ? `, PostgreSQL ${plan.database.version}` : ""}`,
     run: (workflow, run) => runtime.runWorkflow(workflows[workflow], run),
     async remoteSteps() {
       if (plan.nodes > 1) expectLeader();

@@ -427,7 +427,7 @@ export class GroupCalls implements WorkflowService {
 
   /** Runs `work` within a call's bounds. */
   #bounded<T>(bounds: CallBounds, work: () => Promise<T>): Promise<T> {
-    const { group } = this.#options.log;
+    const { group, database } = this.#options.log;
     return this.#call<T>(bounds, (call) => {
       work().then(
         (answer) => {
@@ -439,7 +439,7 @@ export class GroupCalls implements WorkflowService {
       );
       // A majority may have answered while this node was still reading or applying.
       const found = "did not respond on this node within callTimeout";
-      return { timedOut: () => new NoQuorumError({ group, found }), ended: () => {} };
+      return { timedOut: () => new NoQuorumError({ group, found, database }), ended: () => {} };
     });
   }
 

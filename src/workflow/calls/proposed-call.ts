@@ -143,7 +143,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     return this.#isLost || this.#isInFlight
       ? new OutcomeUnknownError({ call: name, requestId })
-      : new NoQuorumError({ group: dependencies.log.group });
+      : new NoQuorumError(dependencies.log);
   }
 
   ended(): void {

@@ -1,0 +1,249 @@
+// Goal: killing nodes and PostgreSQL loses and repeats nothing. Method: three processes under load, whose steps record their starts in
+// a file and their writes in a table. Both are compared with the results that the callers got.
+import { type ChildProcess, execFile, fork } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import { promisify } from "node:util";
+import { expect, test, vi } from "vitest";
+import { SeededRandom } from "../../src/util/random.ts";
+import {
+  freePort,
+  PostgresServer,
+  postgresProgram,
+  query,
+  serverDirectory,
+  unprivileged,
+} from "../support/postgres.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+import { Proxy } from "./proxy.ts";
+
+const [NODE_KILLS, DATABASE_KILLS] = IS_FULL ? [100, 10] : [8, 2];
+const STEPS = 4;
+const CALLERS = 8;
+/** Errors after which a caller tries again. Any other one fails the test, above all that of a lost run. */
+const TEMPORARY = ["ERR_NO_QUORUM", "ERR_OUTCOME_UNKNOWN", "killed"];
+const seed = testSeed();
+
+/** A process that runs bank-node.mjs. */
+class Node {
+  readonly child: ChildProcess;
+  readonly exited: Promise<unknown>;
+  isEnded = false;
+  #calls = 0;
+  readonly #pending = new Map<number, (answer: object) => void>();
+
+  constructor(settings: object, directory: string) {
+    const env = { ...process.env, TMPDIR: directory };
+    this.child = fork(new URL("bank-node.mjs", import.meta.url), [JSON.stringify(settings)], {
+      env,
+      execArgv: [],
+    });
+    this.child.on("message", (answer) => this.#pending.get(answer.id)?.(answer));
+    this.exited = once(this.child, "exit").then(() => this.abandon());
+  }
+
+  call(method: string, argument?: string): Promise<any> {
+    const id = (this.#calls += 1);
+    return new Promise((resolve, reject) => {
+      this.#pending.set(id, ({ value, error }) => (error ? reject(error) : resolve(value)));
+      this.child.send({ id, method, argument }, (error) => error && reject({ code: "killed" }));
+    });
+  }
+
+  /** Lets the callers that wait for this node turn to another one. */
+  abandon(): void {
+    for (const settle of this.#pending.values()) settle({ error: { code: "killed" } });
+    this.#pending.clear();
+  }
+
+  async kill(): Promise<void> {
+    this.isEnded = true;
+    this.child.kill("SIGKILL");
+    await this.exited;
+  }
+}
+
+/** The nodes of one database, and callers that keep them busy. */
+class Bank implements AsyncDisposable {
+  /** The nodes that take calls. */
+  nodes: Node[] = [];
+  readonly random = new SeededRandom(seed);
+  readonly #url: string;
+  readonly #directory = mkdtempSync(join(tmpdir(), "raftwork-"));
+  readonly #startsFile = join(this.#directory, "starts");
+  readonly #all: Node[] = [];
+  readonly #results = new Map<string, number[]>();
+  readonly #failures: unknown[] = [];
+  #callers: Promise<unknown>[] = [];
+  #runs = 0;
+  #isEnding = false;
+
+  constructor(url: string) {
+    this.#url = url;
+  }
+
+  async open(): Promise<void> {
+    await query(this.#url, "create table payments (id serial, run text, step integer)");
+    await Promise.all([this.add(), this.add(), this.add()]);
+    const caller = () => this.#call().catch((error: unknown) => this.#failures.push(error));
+    this.#callers = Array.from({ length: CALLERS }, caller);
+  }
+
+  async add(): Promise<void> {
+    const node = new Node(
+      { url: this.#url, startsFile: this.#startsFile, steps: STEPS },
+      this.#directory,
+    );
+    this.#all.push(node);
+    void node.exited.then(() => node.isEnded || this.#failures.push("a node has exited"));
+    await Promise.race([once(node.child, "message"), node.exited]);
+    this.nodes.push(node);
+  }
+
+  /** Takes the leader, or any node, out of those that take calls. */
+  async take(isLeader: boolean): Promise<Node> {
+    const find = async () => {
+      const infos = await Promise.all(this.nodes.map((node) => node.call("info")));
+      return this.nodes[infos.findIndex(({ nodeId, leaderNodeId }) => nodeId === leaderNodeId)];
+    };
+    const node = isLeader ? await vi.waitUntil(find, EVENTUALLY) : this.#anyNode();
+    this.nodes = this.nodes.filter((other) => other !== node);
+    return node;
+  }
+
+  /** Resolves when every caller's current run could have ended, and some more. */
+  async progress(): Promise<void> {
+    const goal = this.#runs + CALLERS + this.random.below(CALLERS);
+    await vi.waitUntil(() => this.#runs >= goal || this.#failures.length > 0, EVENTUALLY);
+    expect(this.#failures).toEqual([]);
+  }
+
+  /** Ends the load, checks the counts, and returns the steps that started, by run. */
+  async verify(): Promise<Map<string, number[]>> {
+    this.#isEnding = true;
+    await Promise.all(this.#callers);
+    expect(this.#failures).toEqual([]);
+    const rows = await query(
+      this.#url,
+      "select run, array_agg(id order by step) as ids from payments group by run",
+    );
+    expect(new Map(rows.map(({ run, ids }) => [run, ids]))).toEqual(this.#results);
+    for (const node of this.nodes) expect(await this.#retried("count", "", node)).toBe(this.#runs);
+    const starts = new Map<string, number[]>();
+    for (const line of readFileSync(this.#startsFile, "utf8").trim().split("\n")) {
+      const [run, step] = line.split(" ");
+      starts.set(run, [...(starts.get(run) ?? []), Number(step)]);
+    }
+    const repeated = [...starts.values()].flat().length - this.#runs * STEPS;
+    console.log(
+      `${this.#runs} runs, ${rows.flatMap(({ ids }) => ids).length} rows, ${repeated} repeated attempts`,
+    );
+    return starts;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isEnding = true;
+    this.nodes = [];
+    await Promise.all(this.#all.map((node) => node.kill()));
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  #anyNode(): Node {
+    return this.nodes[this.random.below(this.nodes.length)];
+  }
+
+  async #call(): Promise<void> {
+    while (!this.#isEnding) {
+      const run = `run-${(this.#runs += 1)}`;
+      await this.#retried("start", run);
+      this.#results.set(run, await this.#retried("result", run));
+    }
+  }
+
+  async #retried(method: string, argument: string, node?: Node): Promise<any> {
+    for (;;) {
+      try {
+        return await (node ?? this.#anyNode()).call(method, argument);
+      } catch (error) {
+        if (!TEMPORARY.includes(error.code)) throw error;
+        await delay(10);
+      }
+    }
+  }
+}
+
+/** A step that starts after the next one has started would be a checkpoint that was lost. */
+const outOfOrder = (starts: Map<string, number[]>) =>
+  [...starts].filter(([, steps]) => steps.some((step, at) => step < steps[at - 1]));
+
+/** Starts a standby, and resolves when commits wait for it. */
+async function startStandby(primary: PostgresServer): Promise<PostgresServer> {
+  const standby = new PostgresServer(serverDirectory(), await freePort());
+  const flags = ["-d", primary.url(), "-D", standby.directory, "-R", "-c", "fast", "--no-sync"];
+  await promisify(execFile)(postgresProgram("pg_basebackup"), flags, unprivileged());
+  await standby.start();
+  await query(primary.url(), "alter system set synchronous_standby_names = '*'");
+  await query(primary.url(), "select pg_reload_conf()");
+  const replication =
+    "select from pg_stat_replication where sync_state = 'sync' and state = 'streaming'";
+  await expect.poll(() => query(primary.url(), replication)).toHaveLength(1);
+  return standby;
+}
+
+test(`counts are exact after ${NODE_KILLS} kills of nodes, ${DATABASE_KILLS} of the database and a promotion (SEED=${seed})`, async () => {
+  await using primary = await PostgresServer.start();
+  await using proxy = new Proxy();
+  await using bank = new Bank(await proxy.listen(primary.url()));
+  await bank.open();
+  for (let kill = 1; kill <= NODE_KILLS; kill += 1) {
+    await bank.progress();
+    await (await bank.take(bank.random.below(3) > 0)).kill();
+    if (kill % (NODE_KILLS / DATABASE_KILLS) === 0) {
+      if (bank.random.below(2) === 0) await bank.progress();
+      await primary.kill();
+      await primary.start();
+    }
+    await bank.add();
+  }
+  await using standby = await startStandby(primary);
+  await bank.progress();
+  await primary.kill();
+  // The nodes reach the standby before it is promoted, and must wait for that.
+  proxy.switchTo(standby.port);
+  const connected = "select from pg_stat_activity where application_name = 'raftwork'";
+  await expect.poll(() => query(standby.url(), connected)).not.toEqual([]);
+  await query(standby.url(), "select pg_promote()");
+  await bank.progress();
+  await bank.add();
+  expect(outOfOrder(await bank.verify())).toEqual([]);
+}, 3_600_000);
+
+test(`a leader that was stopped for longer than its lease changes nothing (SEED=${seed})`, async () => {
+  await using server = await PostgresServer.start();
+  // A stopped process keeps the locks of its steps' transactions otherwise.
+  await query(server.url(), "alter user test set idle_in_transaction_session_timeout = '1s'");
+  await using bank = new Bank(server.url());
+  await bank.open();
+  for (let stop = 0; stop < (IS_FULL ? 20 : 2); stop += 1) {
+    await bank.progress();
+    const leader = await bank.take(true);
+    const { term } = await leader.call("info");
+    leader.child.kill("SIGSTOP");
+    leader.abandon();
+    const newer = `select from raftwork.log where term > ${term} limit 1`;
+    await expect.poll(() => query(server.url(), newer)).toHaveLength(1);
+    await bank.progress();
+    const ofTerm = `select coalesce(max(idx), 0) as last from raftwork.log where term <= ${term}`;
+    const [before] = await query(server.url(), ofTerm);
+    leader.child.kill("SIGCONT");
+    await expect.poll(async () => (await leader.call("info")).term).toBeGreaterThan(term);
+    bank.nodes.push(leader);
+    await bank.progress();
+    expect([before.last, "0"]).toContain((await query(server.url(), ofTerm))[0].last);
+  }
+  await bank.verify();
+}, 3_600_000);

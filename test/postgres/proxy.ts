@@ -1,0 +1,95 @@
+/** Servers between nodes and PostgreSQL: a TCP proxy that can lose answers and change its target, and a real PgBouncer. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { join } from "node:path";
+import { vi } from "vitest";
+import { freePort, query, serverDirectory, unprivileged } from "../support/postgres.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+
+/** Forwards connections to a port, or refuses them. */
+export class Proxy implements AsyncDisposable {
+  /** If set, it gets the text of each statement, and returns true to break the connection once the server has answered. */
+  losesAnswer: ((statement: string) => boolean) | null = null;
+  #target: number | null = null;
+  readonly #sockets = new Set<Socket>();
+  readonly #server = createServer((client) => this.#forward(client));
+
+  /** Starts forwarding to the server of `url`, and returns the URL to use instead. */
+  async listen(url: string): Promise<string> {
+    this.#target = Number(new URL(url).port);
+    await once(this.#server.listen(0, "127.0.0.1"), "listening");
+    return withPort(url, (this.#server.address() as AddressInfo).port);
+  }
+
+  /** Breaks all connections, and sends new ones to another port, or nowhere. */
+  switchTo(target: number | null): void {
+    this.#target = target;
+    for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.switchTo(null);
+    await once(this.#server.close(), "close");
+  }
+
+  #forward(client: Socket): void {
+    if (this.#target === null) return void client.destroy();
+    const server = connect(this.#target, "127.0.0.1");
+    for (const [one, other] of [
+      [client, server],
+      [server, client],
+    ]) {
+      this.#sockets.add(one.setNoDelay().on("error", () => {}));
+      one.on("close", () => this.#sockets.delete(one) && other.destroy());
+    }
+    let isLosing = false;
+    client.on("data", (bytes) => {
+      // A statement starts with a Parse or a Query message: a letter, a length, for Parse an empty name, and the text.
+      const textAt = { P: 6, Q: 5 }[bytes.toString("latin1", 0, 1)];
+      const text = textAt && bytes.toString("utf8", textAt, bytes.indexOf(0, textAt));
+      if (text && this.losesAnswer?.(text)) isLosing = true;
+      server.write(bytes);
+    });
+    server.on("data", (bytes) => {
+      if (!isLosing) client.write(bytes);
+      // ReadyForQuery follows the commit.
+      else if (bytes.includes("Z\0\0\0\x05I", 0, "latin1")) client.destroy();
+    });
+  }
+}
+
+/** Starts PgBouncer in transaction mode in front of the server of `url`. */
+export async function startPgBouncer(url: string): Promise<{ url: string } & AsyncDisposable> {
+  const program = ["/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"].find((path) => existsSync(path));
+  if (program === undefined) throw new Error("PgBouncer is missing: apt-get install pgbouncer");
+  const [directory, port] = [serverDirectory(), await freePort()];
+  const settings = `[databases]
+* = host=127.0.0.1 port=${new URL(url).port} user=test
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = ${port}
+unix_socket_dir =
+auth_type = any
+pool_mode = transaction
+default_pool_size = 3
+`;
+  const file = join(directory, "pgbouncer.ini");
+  writeFileSync(file, settings, { mode: 0o644 });
+  const child = spawn(program, [file], { ...unprivileged(), stdio: "ignore" });
+  const exited = once(child, "exit");
+  await vi.waitFor(() => query(withPort(url, port), "select 1"), EVENTUALLY);
+  return {
+    url: withPort(url, port),
+    [Symbol.asyncDispose]: async () => {
+      child.kill("SIGKILL");
+      await exited;
+      rmSync(directory, { recursive: true });
+    },
+  };
+}
+
+function withPort(url: string, port: number): string {
+  return Object.assign(new URL(url), { port: `${port}` }).href;
+}
