@@ -208,9 +208,8 @@ function keyOf({ file, module, name }) {
 }
 
 function isInternal(node) {
-  return (
-    ts.isClassElement(node) && ts.getJSDocTags(node).some((tag) => tag.tagName.text === "internal")
-  );
+  const isMember = ts.isClassElement(node) || ts.isTypeElement(node);
+  return isMember && ts.getJSDocTags(node).some((tag) => tag.tagName.text === "internal");
 }
 
 /** Whether an identifier refers to a declaration of its file, rather than to a member, a parameter or an enclosing type parameter. */
