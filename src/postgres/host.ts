@@ -67,6 +67,8 @@ const POLL_IDLE_MS = 100;
 const ACTIVE_MS = 1000;
 /** Interval between checks while waiting for a change of the members, in ms. */
 const CHECK_INTERVAL_MS = 10;
+/** Time that an opening node waits to become a member, in addition to the leases of dead nodes, in ms. */
+const JOIN_MS = 60_000;
 /** Time that a closing node waits for the database, in ms. Afterwards its lease and its row expire. */
 const DEREGISTER_MS = 2000;
 const REMOVE =
@@ -191,10 +193,11 @@ export class PostgresHost implements RaftHost {
     await this.#listen();
     if (this.#failure === null) this.#heartbeat.start();
     this.#pollWithoutNotifications();
-    await this.#until(() => {
+    const isMember = (): boolean => {
       this.#membership.wake();
       return this.#members().some(({ replicaId }) => replicaId === this.#heartbeat.replicaId);
-    }, Infinity);
+    };
+    await this.#until(isMember, JOIN_MS + 3 * this.#options.leaseMs);
   }
 
   membersChanged({ members }: Members): void {
@@ -338,14 +341,14 @@ export class PostgresHost implements RaftHost {
     return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks: [] };
   }
 
-  /** @throws {NoQuorumError} after the timeout, or when the database is unreachable. */
+  /** @throws {NoQuorumError} after the timeout. */
   async #until(isDone: () => boolean, timeoutMs: number): Promise<void> {
     const { scheduler, database } = this.#options;
     const deadline = scheduler.now() + timeoutMs;
     const abortSignal = this.#closing.signal;
     while (!isDone()) {
       if (abortSignal.aborted) throw this.#failure?.error ?? new RuntimeClosedError();
-      if (this.#heartbeat.isCutOff || scheduler.now() > deadline) {
+      if (scheduler.now() > deadline) {
         throw new NoQuorumError({ group: ONLY_GROUP, database: database.name });
       }
       await pause(scheduler, { pauseMs: CHECK_INTERVAL_MS, abortSignal });

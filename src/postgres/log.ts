@@ -113,6 +113,8 @@ export class PostgresLog implements ReplicatedLog {
   #term = 0;
   /** Batches of the term that are not known to be in the table. */
   #unwritten: Uint8Array[] = [];
+  /** True after a failed append. It is repeated before any read, because only a commit waits for the synchronous standby. */
+  #isAppendInDoubt = false;
   #readWaiters: { resolve(index: number): void; reject(error: Error): void }[] = [];
   #saveWaiters: { readonly index: number; resolve(): void }[] = [];
   #snapshotsReceived = 0;
@@ -262,6 +264,7 @@ export class PostgresLog implements ReplicatedLog {
     this.#leaseTerm = 0;
     this.#leaseUntil = -Infinity;
     this.#unwritten = [];
+    this.#isAppendInDoubt = false;
   }
 
   /** Reports the holder of the lease; 0 if there is none. */
@@ -295,7 +298,7 @@ export class PostgresLog implements ReplicatedLog {
   // ---- private
 
   async #transfer(): Promise<void> {
-    if (!this.#isBehind) await this.#append();
+    if (!this.#isBehind || this.#isAppendInDoubt) await this.#append();
     // Otherwise the sink is behind, and `#deliver` wakes this job.
     else if (this.#undelivered.length === 0) await this.#read();
     else return;
@@ -313,7 +316,9 @@ export class PostgresLog implements ReplicatedLog {
     const notified = this.hasFollowers ? channel : "";
     const values = [entry.index, term, entry.hash, bytes, previous.hash, notified];
     const startedAt = scheduler.now();
+    this.#isAppendInDoubt = true;
     const [result] = await database.query<{ held: boolean; made: boolean }>(APPEND, values);
+    this.#isAppendInDoubt = false;
     this.#flushes.add(scheduler.now() - startedAt);
     if (result?.made === true) return this.#committed(entry);
     if (result?.held !== true && this.#leaseTerm === term) this.stepDown();

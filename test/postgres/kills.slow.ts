@@ -33,6 +33,8 @@ class Node {
   readonly child: ChildProcess;
   readonly exited: Promise<unknown>;
   isEnded = false;
+  /** The term in which it was last seen leading. */
+  ledIn = 0;
   #calls = 0;
   readonly #pending = new Map<number, (answer: object) => void>();
 
@@ -108,14 +110,15 @@ class Bank implements AsyncDisposable {
   async take(isLeader: boolean): Promise<Node> {
     const find = async () => {
       const infos = await Promise.all(this.nodes.map((node) => node.call("info")));
-      return this.nodes[infos.findIndex(({ nodeId, leaderNodeId }) => nodeId === leaderNodeId)];
+      const at = infos.findIndex(({ nodeId, leaderNodeId }) => nodeId === leaderNodeId);
+      return at >= 0 && Object.assign(this.nodes[at], { ledIn: infos[at].term });
     };
     const node = isLeader ? await vi.waitUntil(find, EVENTUALLY) : this.#anyNode();
     this.nodes = this.nodes.filter((other) => other !== node);
     return node;
   }
 
-  /** Resolves when every caller's current run could have ended, and some more. */
+  /** Resolves when a random number of further runs have ended. */
   async progress(): Promise<void> {
     const goal = this.#runs + CALLERS + this.random.below(CALLERS);
     await vi.waitUntil(() => this.#runs >= goal || this.#failures.length > 0, EVENTUALLY);
@@ -231,7 +234,7 @@ test(`a leader that was stopped for longer than its lease changes nothing (SEED=
   for (let stop = 0; stop < (IS_FULL ? 20 : 2); stop += 1) {
     await bank.progress();
     const leader = await bank.take(true);
-    const { term } = await leader.call("info");
+    const term = leader.ledIn;
     leader.child.kill("SIGSTOP");
     leader.abandon();
     const newer = `select from raftwork.log where term > ${term} limit 1`;
