@@ -33,19 +33,30 @@ export async function restore(
   flags: OutputFlags & { readonly yes?: boolean | undefined },
 ): Promise<void> {
   const backups = await import("../runtime/backup.ts");
-  const { dataDir, nodeId, encryption } = await optionsOf(config);
-  let node = { dataDir: "", nodeId: "" };
-  const info = await backups.restore(file, { dataDir, nodeId, encryption }, async (found, to) => {
-    node = { dataDir: to.dataDir, nodeId: to.nodeId };
+  const { dataDir, nodeId, encryption, log } = await optionsOf(config);
+  if (log !== undefined && (config.flags["dataDir"] ?? config.flags["nodeId"]) !== undefined) {
+    const message = `--data-dir and --node-id do not apply to a database. To restore into a directory, unset the option log (RAFTWORK_LOG).`;
+    throw new CommandError(message, EXIT.usage);
+  }
+  let target: { dataDir?: string; nodeId?: string; database?: string } = {};
+  const options = { dataDir, nodeId, encryption, log };
+  const info = await backups.restore(file, options, async (found, { database, ...to }) => {
+    target = database === undefined ? { dataDir: to.dataDir, nodeId: to.nodeId } : { database };
     if (flags.yes === true) return;
     await confirm([
       ...summary(found),
-      `This creates node ${to.nodeId} of a new cluster in ${to.dataDir}.`,
+      database === undefined
+        ? `This creates node ${to.nodeId} of a new cluster in ${to.dataDir}.`
+        : `This creates a new cluster in the database ${database}.`,
       "Once you release it, steps that ended after the backup run again, with the same idempotency keys.",
     ]);
   });
-  write(flags, { ...node, backup: info }, [
-    `Restored node ${node.nodeId} in ${node.dataDir}. It opens held: start it, look at its runs, then run: raftwork cluster release`,
+  const restored =
+    target.database === undefined
+      ? `node ${target.nodeId} in ${target.dataDir}. It opens held: start it`
+      : `the cluster in the database ${target.database}. It opens held: start a node`;
+  write(flags, { ...target, backup: info }, [
+    `Restored ${restored}, look at its runs, then run: raftwork cluster release`,
   ]);
 }
 

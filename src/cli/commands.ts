@@ -503,11 +503,19 @@ export function addPostgresCommands(raftwork: Command): void {
     .command("sql")
     .description("print the statements that create Raftwork's tables")
     .option("--schema <name>", "schema of the tables", "raftwork")
-    .action(async (flags: { schema: string }) => {
+    .option("--grant <role>", "also grant this database user the privileges that Raftwork needs")
+    .action(async (flags: { schema: string; grant?: string }) => {
       const { checkSchema, quoted } = await import("../postgres/schema.ts");
       const { stepsSql } = await import("../postgres/transactions.ts");
-      const schema = checkSchema("--schema", flags.schema);
-      process.stdout.write(`create schema if not exists ${quoted(schema)};\n${stepsSql(schema)}\n`);
+      const { LOG_TABLES } = await import("../postgres/tables.ts");
+      const schema = quoted(checkSchema("--schema", flags.schema));
+      const log = LOG_TABLES.replaceAll("table raftwork.", "table if not exists raftwork.");
+      const tables = `${stepsSql(flags.schema)}\n${log.replaceAll("raftwork.", `${schema}.`)}`;
+      process.stdout.write(`create schema if not exists ${schema};\n${tables}`);
+      if (flags.grant === undefined) return;
+      const names = tables.match(/(?<=table if not exists )\S+/g)?.join(", ");
+      const grants = [`usage on schema ${schema}`, `select, insert, update, delete on ${names}`];
+      for (const one of grants) process.stdout.write(`grant ${one} to ${quoted(flags.grant)};\n`);
     });
 }
 

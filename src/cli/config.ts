@@ -1,5 +1,6 @@
 /** `raftwork config print` and `raftwork config check`. */
 import { accessSync, constants, existsSync, opendirSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { dirname, resolve } from "node:path";
 import { readConfig } from "../config/index.ts";
 import { OPTION_KINDS, SECRET_OPTIONS } from "../config/option-kinds.ts";
@@ -63,11 +64,18 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
   if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls, checked.nodeId);
   await openKeys(checked);
   checkDirectory(checked);
+  const url = found.get("log.url")?.value;
+  if (typeof url === "string") {
+    // Loads `pg` and the files that the URL names, but does not connect.
+    const { openDatabase } = await import("../postgres/database.ts");
+    (await openDatabase({ url, schema: "" })).close();
+  }
   process.stdout.write(`The configuration is valid. Options set: ${found.size}.\n`);
 }
 
 /** The directory must be usable or possible to create, and must not belong to another node. */
-function checkDirectory({ dataDir, nodeId }: CheckedOptions): void {
+function checkDirectory({ dataDir: given, nodeId, externalLog }: CheckedOptions): void {
+  const dataDir = given || tmpdir();
   let existing = resolve(dataDir);
   while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
   try {
@@ -80,6 +88,14 @@ function checkDirectory({ dataDir, nodeId }: CheckedOptions): void {
     throw new InvalidArgumentError({ field: "dataDir", expected, found }, { cause });
   }
   const owner = storedNodeId(dataDir);
+  if (owner !== null && externalLog !== null) {
+    const found = `${JSON.stringify(dataDir)}, which has an embedded log; move its runs with raftwork backup and raftwork restore`;
+    throw new InvalidArgumentError({
+      field: "dataDir",
+      expected: "a cache when log is set",
+      found,
+    });
+  }
   if (owner === null || owner === nodeId) return;
   const expected = `${JSON.stringify(owner)}, the node that owns ${dataDir}`;
   throw new InvalidArgumentError({ field: "nodeId", expected, found: JSON.stringify(nodeId) });

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** Entry point of the `raftwork` command. A command's implementation is imported when it runs. */
 import { Command, CommanderError, Option } from "commander";
-import { flagOf, OPTION_KINDS } from "../config/option-kinds.ts";
+import { flagOf, OPTION_KINDS, withoutDatabaseUrls } from "../config/option-kinds.ts";
 import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
@@ -50,8 +50,8 @@ function addDirectoryCommands(raftwork: Command): void {
   withConfig(
     raftwork
       .command("restore <file>")
-      .description("create the first node of a new cluster from a backup"),
-    ["dataDir", "nodeId", "encryption.keyFile"],
+      .description("create a new cluster from a backup, in a data directory or a database"),
+    ["dataDir", "nodeId", "encryption.keyFile", "log.url", "log.schema"],
   )
     .option("-y, --yes", "do not ask for confirmation")
     .option("--json", "print JSON")
@@ -77,6 +77,7 @@ function program(): Command {
     .description("Durable workflows inside your own Node.js processes")
     .version(ownVersion())
     .exitOverride()
+    .configureOutput({ outputError: (text, write) => write(withoutDatabaseUrls(text)) })
     .showHelpAfterError("(add --help for the options)");
   withConfig(
     raftwork
@@ -171,13 +172,13 @@ main().catch((error: unknown) => {
     // Commander has already printed the message. Help and version are not failures.
     process.exitCode = error.exitCode === 0 ? 0 : EXIT.usage;
   } else if (error instanceof CommandError) {
-    process.stderr.write(`${asTerminalText(error.message)}\n`);
+    process.stderr.write(`${asTerminalText(withoutDatabaseUrls(error.message))}\n`);
     process.exitCode = error.exitCode;
   } else {
     const isOurs = error instanceof RaftworkError;
     const text =
       isOurs || !(error instanceof Error) ? String(error) : (error.stack ?? error.message);
-    process.stderr.write(`${asTerminalText(text)}\n`);
+    process.stderr.write(`${asTerminalText(withoutDatabaseUrls(text))}\n`);
     const isUsage = isOurs && error.code === "ERR_INVALID_ARGUMENT";
     process.exitCode = isUsage ? EXIT.usage : EXIT.failed;
   }

@@ -20,7 +20,8 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { yamlText } from "../util/file-text.ts";
 import { plainName } from "../util/plain-name.ts";
 import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
-import { OPTION_KINDS } from "./option-kinds.ts";
+import { OPTION_KINDS, withoutDatabaseUrls } from "./option-kinds.ts";
+import { isData } from "./option-values.ts";
 
 /** File names to try if no file is specified. */
 export const CONFIG_FILES = [
@@ -78,7 +79,8 @@ function readText(text: string, name: string, options: FoundOptions): void {
   if (error !== undefined) {
     const [problem = ""] = error.message.split("\n");
     const at = lines.linePos(error.pos[0]);
-    refuse(`${name}:${at.line}`, { expected: "YAML or JSON", found: problem, cause: error });
+    // The error is not passed on: it quotes the nearby lines, which may contain a password.
+    refuse(`${name}:${at.line}`, { expected: "YAML or JSON", found: problem });
   }
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null)) return;
@@ -138,11 +140,13 @@ function addObject(given: Record<string, unknown>, prefix: string, target: Targe
   for (const [key, value] of Object.entries(given)) {
     const from = target.lineOf([...keys, key]);
     const name = plainName(`${prefix}${key}`);
-    const path = paths.find((one) => plainName(one) === name);
+    // `log` is a group of options, or short for `log.url`.
+    const isUrl = name === "log" && !isData(value);
+    const path = isUrl ? "log.url" : paths.find((one) => plainName(one) === name);
     const typed = target.typed?.[key];
     if (path !== undefined) {
-      const isData = OPTION_KINDS.get(path) === "data";
-      target.options.add(path, isData ? (typed ?? value) : value, from, target.source);
+      const isTyped = OPTION_KINDS.get(path) === "data";
+      target.options.add(path, isTyped ? (typed ?? value) : value, from, target.source);
       continue;
     }
     const group = paths.find((one) => plainName(one).startsWith(`${name}.`));
@@ -167,5 +171,6 @@ function refuse(
   field: string,
   { expected, found, cause }: { expected: string; found: string; cause?: unknown },
 ): never {
-  throw new InvalidArgumentError({ field, expected, found }, cause === undefined ? {} : { cause });
+  const problem = { field, expected, found: withoutDatabaseUrls(found) };
+  throw new InvalidArgumentError(problem, cause === undefined ? {} : { cause });
 }

@@ -13,7 +13,7 @@ import {
 } from "../runtime/host/option-expansion.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { nearestName } from "../util/plain-name.ts";
-import { OPTION_KINDS } from "./option-kinds.ts";
+import { OPTION_KINDS, withoutDatabaseUrls } from "./option-kinds.ts";
 import { checkUnambiguous, mapTexts, optionValue, unitWarning } from "./option-values.ts";
 
 /** The value of an option and its origin, such as `raftwork.yaml:4` or `RAFTWORK_DATA_DIR`. */
@@ -56,8 +56,11 @@ export class FoundOptions {
     const field = `${path} (${from})`;
     const expand = (text: string): string => {
       if (source === "module") return text;
+      if (path === "log.url") return this.#expandUrl(text, field);
+      refuseDatabaseUrl(text, field);
       if (source === "shell" && kind !== "data") unquoted(text, field);
       const result = expandText(text, { field, environment: this.#environment });
+      refuseDatabaseUrl(result, field);
       const [left] = UNEXPANDED.exec(result) ?? [];
       if (left !== undefined) {
         this.warnings.push(
@@ -87,11 +90,12 @@ export class FoundOptions {
   /**
    * Returns the options as WorkflowRuntime.open takes them, and separately those of the server. Call it once, after the last source.
    *
-   * @throws {InvalidArgumentError} for a deferred error, if the data directory is known to be new.
+   * @throws {InvalidArgumentError} for a deferred error, if the data directory is known to be new or is only a cache.
    */
   finish(): { readonly options: RuntimeOptions; readonly server: object } {
     const dataDir = this.found.get("dataDir")?.value;
     for (const error of this.#deferred) {
+      if (this.found.has("log.url")) throw error;
       if (typeof dataDir === "string" && !hasData(dataDir)) throw error;
       this.warnings.push(`${error.message}. The value is used as it is written`);
     }
@@ -107,6 +111,17 @@ export class FoundOptions {
     return { options: own, server: server as object };
   }
 
+  /** Expands a text that may contain a password, so that no error or warning quotes a part of it. */
+  #expandUrl(text: string, field: string): string {
+    try {
+      return expandText(text, { field, environment: this.#environment });
+    } catch (error) {
+      const [found = "another form"] = /\w+ is not set$/.exec((error as Error).message) ?? [];
+      const expected = "a URL whose variables are set, with special characters percent-encoded";
+      throw new InvalidArgumentError({ field, expected, found });
+    }
+  }
+
   #deferring<T>(check: () => T): T | undefined {
     try {
       return check();
@@ -118,11 +133,19 @@ export class FoundOptions {
   }
 }
 
+/** In another option, a URL and its password would end up in messages, or in the name of a directory. */
+function refuseDatabaseUrl(text: string, field: string): void {
+  if (!/postgres(ql)?:\/\//i.test(text)) return;
+  const found = "a database URL, which belongs in the option log";
+  throw new InvalidArgumentError({ field, expected: "another value", found });
+}
+
 /** Throws for an unknown option and suggests the closest name. */
 export function unknownOption(name: string, from: string, names: Iterable<string>): never {
   const all = [...names];
   const topLevel = all.map((path) => path.replace(/\..*/, ""));
   const nearest = nearestName(name, all) ?? replacementOf(name, topLevel) ?? null;
   const expected = nearest === null ? "the name of an option" : `an option, perhaps ${nearest}`;
-  throw new InvalidArgumentError({ field: `${name} (${from})`, expected, found: "an unknown one" });
+  const field = `${withoutDatabaseUrls(name)} (${from})`;
+  throw new InvalidArgumentError({ field, expected, found: "an unknown one" });
 }

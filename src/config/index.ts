@@ -11,6 +11,8 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { InvalidArgumentError } from "../errors/index.ts";
+import type { PostgresLogOptions } from "../postgres/postgres-log.ts";
 import { expandHome, unquoted } from "../runtime/host/option-expansion.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { CONFIG_FILES, readConfigFile } from "./config-file.ts";
@@ -97,7 +99,27 @@ export async function readConfig(sources: ConfigSources = {}): Promise<LoadedCon
     (unquoted(environment["RAFTWORK_CONFIG"] ?? "", "RAFTWORK_CONFIG") || undefined);
   const file = named ?? CONFIG_FILES.find((name) => existsSync(join(directory, name)));
   if (file !== undefined) await readConfigFile(resolve(directory, expandHome(file)), options);
-  return { ...options.finish(), found: options.found, warnings: options.warnings };
+  const loaded = { ...options.finish(), found: options.found, warnings: options.warnings };
+  if (loaded.options.log === undefined) return loaded;
+  return { ...loaded, options: { ...loaded.options, log: await logOf(loaded) } };
+}
+
+/** Converts the options below `log` to a log. A module may have set `log` to the result of `postgresLog` itself. */
+async function logOf({ options, found }: LoadedConfig): Promise<RuntimeOptions["log"]> {
+  const given = options.log as unknown as PostgresLogOptions;
+  const { url, ...others } = given;
+  if (typeof url === "object" && Object.keys(others).length === 0) return url;
+  const { postgresLog } = await import("../postgres/postgres-log.ts");
+  try {
+    return postgresLog(given);
+  } catch (error) {
+    // Name the option and its source instead of the function's argument.
+    const { field, message } = error as InvalidArgumentError;
+    const path = field.replace("postgresLog", "log");
+    const [, expected = "", got = ""] = / to be (.*?), got (.*)/s.exec(message) ?? [];
+    const from = found.get(path)?.from ?? variableOf(path);
+    throw new InvalidArgumentError({ field: `${path} (${from})`, expected, found: got });
+  }
 }
 
 /** Returns its argument, so that editors can complete the options in a configuration module. */

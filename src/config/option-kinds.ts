@@ -24,6 +24,10 @@ export type OptionKind =
 export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, OptionKind>([
   ["nodeId", "text"],
   ["dataDir", "path"],
+  ["log.url", "text"],
+  ["log.schema", "text"],
+  ["log.lease", "duration"],
+  ["log.snapshotAfterBytes", "bytes"],
   ["encryption.keyFile", "path"],
   ["encryption.refreshInterval", "duration"],
   ["logLevel", "choice"],
@@ -88,16 +92,21 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
 ]);
 
 /** Options whose values are never shown. */
-export const SECRET_OPTIONS: ReadonlySet<string> = new Set(["cluster.tls.key"]);
+export const SECRET_OPTIONS: ReadonlySet<string> = new Set(["cluster.tls.key", "log.url"]);
+
+/** Removes database URLs from a message, because they may contain a password. */
+export function withoutDatabaseUrls(text: string): string {
+  return text.replaceAll(/(postgres(?:ql)?:\/\/)(?!user:password@)[^\n]+/gi, "$1…");
+}
 
 /** Returns the environment variable for an option: `RAFTWORK_LISTEN_PORT` for `listen.port`. */
 export function variableOf(path: string): string {
-  const words = path.replaceAll(/([a-z])([A-Z])/g, "$1_$2").replaceAll(".", "_");
-  return `RAFTWORK_${words.toUpperCase()}`;
+  return `RAFTWORK_${flagOf(path).slice(2).replaceAll("-", "_").toUpperCase()}`;
 }
 
-/** Returns the command-line flag for an option: `--listen-port` for `listen.port`. */
+/** Returns the command-line flag for an option: `--listen-port` for `listen.port`, but `--log` for `log.url`. */
 export function flagOf(path: string): string {
+  if (path === "log.url") return "--log";
   return `--${path
     .replaceAll(/([a-z])([A-Z])/g, "$1-$2")
     .replaceAll(".", "-")

@@ -122,7 +122,8 @@ export function mapTexts(value: unknown, map: (text: string) => string, depth = 
   return Object.fromEntries(Object.entries(value).map(([key, one]) => [map(key), inner(one)]));
 }
 
-function isData(value: unknown): value is Record<string, unknown> {
+/** True for a plain object without methods. */
+export function isData(value: unknown): value is Record<string, unknown> {
   if (typeof value !== "object" || value === null) return false;
   const hasMethods = Object.values(value).some((one) => typeof one === "function");
   return Object.getPrototypeOf(value) === Object.prototype && !hasMethods;

@@ -33,6 +33,7 @@ const WORDS: Readonly<Record<string, string>> = {
   JsonObject: "object",
   OpenWire: "[function](discovery.md#a-network-of-your-own)",
   AnyWorkflow: "workflows",
+  ExternalLog: "`postgresLog(…)`; in a file, [a URL](configuration.md#a-log-in-postgresql)",
   Logger: "logger",
   LogLevel: '`"debug"`, `"info"`, `"warn"`, `"error"`, `"silent"`',
   AbortSignal: "`AbortSignal`",
