@@ -3,7 +3,7 @@ import { effect } from "@preact/signals";
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { address, follow, linkTo } from "./app/address.ts";
-import { hasQuorum, READ_ONLY, slowReads } from "./app/api.ts";
+import { hasQuorum, readOnlyText, slowReads } from "./app/api.ts";
 import { areShortcutsShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
 import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
@@ -74,10 +74,13 @@ function Bar() {
 }
 
 function NoQuorum() {
+  const database = cluster.value?.database;
+  const databaseCause = database?.isReachable === true ? "No leader" : "Database unreachable";
+  const cause = database === undefined ? "No quorum" : databaseCause;
   return (
     <p class="no-quorum" role="alert">
-      <strong>No quorum: this data may be stale.</strong> It is the local state of{" "}
-      {me.value?.nodeId ?? "this node"}. {READ_ONLY}
+      <strong>{cause}: this data may be stale.</strong> It is the local state of{" "}
+      {me.value?.nodeId ?? "this node"}. {readOnlyText()}
     </p>
   );
 }

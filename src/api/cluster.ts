@@ -46,6 +46,8 @@ export interface ClusterInfo {
   readonly encryption?: EncryptionInfo;
   /** Present while a restored cluster is held: nothing runs until `release()`. */
   readonly held?: HoldInfo;
+  /** Present if the log is in a database. Then no majority is needed, and each member that reaches the database can lead. */
+  readonly database?: { readonly isReachable: boolean };
 }
 
 /** The hold of a restored cluster. */

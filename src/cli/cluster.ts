@@ -115,7 +115,7 @@ function memberRow(member: MemberAnswer, cluster: AnyClusterAnswer): Cell[] {
   return [
     nodeId,
     address,
-    role,
+    cluster.database === undefined ? role : "member",
     isLeader ? "yes" : "no",
     isConnected ? `${behind ?? ""}` : { text: absence, style: "bad" },
     version ?? "",

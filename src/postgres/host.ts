@@ -338,7 +338,8 @@ export class PostgresHost implements RaftHost {
       isConnected: this.#isConnected(member),
     }));
     const leaderNodeId = this.nodeIdOf(leaderReplicaId);
-    return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks: [] };
+    const database = { isReachable: !this.#heartbeat.isCutOff };
+    return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks: [], database };
   }
 
   /** @throws {NoQuorumError} after the timeout. */

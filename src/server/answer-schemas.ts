@@ -327,6 +327,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),
   held: v.optional(v.object({ backupTime: v.number() })),
+  database: v.optional(v.object({ isReachable: v.boolean() })),
   standing: v.string(),
 });
 

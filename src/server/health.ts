@@ -1,7 +1,7 @@
 /** Health probes: `live` reports whether the node needs a restart, `ready` whether it can take calls, and `health` why not. */
 import * as v from "valibot";
 import { listRequest } from "../api/list-request.ts";
-import { brokenLinksText, HELD_TEXT, hasMajority } from "../view/cluster.ts";
+import { brokenLinksText, databaseText, HELD_TEXT, hasMajority } from "../view/cluster.ts";
 import type { HealthAnswer, HealthCheck } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 
@@ -128,6 +128,7 @@ export class Health {
   #leaderlessText(): string {
     if (this.#node.core.lifecycle !== "open") return "No leader is known";
     const info = this.#node.core.clusterAdmin.info();
+    if (info.database !== undefined) return databaseText(info);
     const { members, brokenLinks } = info;
     if (brokenLinks.length > 0) return `No leader is known. ${brokenLinksText(info)}`;
     const unresponsive = members.filter(

@@ -17,6 +17,7 @@ interface Cluster {
   readonly leaderNodeId: string | null;
   readonly members: readonly Member[];
   readonly brokenLinks: readonly Link[];
+  readonly database?: { readonly isReachable: boolean } | undefined;
 }
 
 /** Explains why nothing runs in a held cluster. */
@@ -30,6 +31,7 @@ export function releaseWarning(backupTime: string): string {
 
 /** Describes whether the cluster works, how many more nodes it can lose, and which links are broken. */
 export function quorumText(info: Cluster): string {
+  if (info.database !== undefined) return `${databaseText(info)}.`;
   const { members, leaderNodeId, brokenLinks } = info;
   const voters = members.filter(({ role }) => role === "voter");
   if (brokenLinks.length > 0) return `${partitionText(voters, info)} ${brokenLinksText(info)}.`;
@@ -41,6 +43,16 @@ export function quorumText(info: Cluster): string {
   if (leaderNodeId === null) return `${known}, but no leader is known.`;
   const failures = spare === 1 ? "1 more failure" : `${spare || "no"} more failures`;
   return `${known}: the cluster is available and tolerates ${failures}.`;
+}
+
+/** Describes a cluster whose log is in a database. */
+export function databaseText({ database, leaderNodeId }: Cluster): string {
+  if (database?.isReachable !== true) {
+    return "The database is unreachable from this node, or refuses writes. Check the database and the network";
+  }
+  return leaderNodeId === null
+    ? "No leader is known: a node takes over when the last leader's lease has expired"
+    : "The log is in PostgreSQL: the cluster is available while the database and any one node are running";
 }
 
 /** Describes broken links: "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */

@@ -30,9 +30,15 @@ export const slowReads = signal(0);
 
 /** False while the node reaches no quorum. Reads are then local, and changes are refused. */
 export const hasQuorum = signal(true);
+/** True if the cluster's log is in a database, so that it needs no majority. */
+export const hasDatabase = signal(false);
+
 /** Explains why an action is refused. */
-export const READ_ONLY =
-  "Nothing can be changed until a majority of the nodes is running and connected.";
+export function readOnlyText(): string {
+  return hasDatabase.value
+    ? "Nothing can be changed until this node reaches the database and knows a leader."
+    : "Nothing can be changed until a majority of the nodes is running and connected.";
+}
 
 /** Routes that never need a quorum, and so have no `consistency`. */
 const ALWAYS_LOCAL = /^\/(me|session|cluster|cluster\/figures)$/;
@@ -91,7 +97,7 @@ export async function send<T>(
   body: unknown = {},
   { method = "POST", params = {} }: { method?: string; params?: Params } = {},
 ): Promise<T> {
-  if (!hasQuorum.peek() && !ALWAYS_LOCAL.test(path)) throw new Error(READ_ONLY);
+  if (!hasQuorum.peek() && !ALWAYS_LOCAL.test(path)) throw new Error(readOnlyText());
   // `crypto.randomUUID` exists only on https and localhost.
   const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const headers = { "content-type": "application/json", "idempotency-key": key };

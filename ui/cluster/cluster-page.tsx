@@ -4,6 +4,7 @@ import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/se
 import { byteText } from "../../src/util/byte-text.ts";
 import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
+import { hasDatabase } from "../app/api.ts";
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
 import { Loading } from "../parts/icons.tsx";
@@ -40,7 +41,13 @@ interface Column {
 
 const COLUMNS: readonly Column[] = [
   { title: "Address", text: ({ address }) => address || null },
-  { title: "Role", text: ({ isLeader, role }) => (isLeader ? "leader" : role) },
+  {
+    title: "Role",
+    text: ({ isLeader, role }) => {
+      if (isLeader) return "leader";
+      return hasDatabase.value ? "member" : role;
+    },
+  },
   {
     title: "Lag",
     text: ({ nodeId, isConnected, behind }, brokenLinks) => {

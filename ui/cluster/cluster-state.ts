@@ -6,7 +6,7 @@ import { computed, effect, signal } from "@preact/signals";
 import type { ClusterAnswer } from "../../src/server/answers.ts";
 import { hasMajority } from "../../src/view/cluster.ts";
 import { address } from "../app/address.ts";
-import { checkQuorum, hasQuorum, loseQuorum, read } from "../app/api.ts";
+import { checkQuorum, hasDatabase, hasQuorum, loseQuorum, read } from "../app/api.ts";
 import { onChanges, reloadAll } from "../app/live.ts";
 
 const PERIOD_MS = 1000;
@@ -47,6 +47,7 @@ export function watchCluster(): () => void {
 async function load(): Promise<void> {
   try {
     cluster.value = await read<ClusterAnswer>("/cluster");
+    hasDatabase.value = cluster.value.database !== undefined;
     await followQuorum(cluster.value);
   } catch {
     // Keep the last response. The top bar reports a lost connection.
@@ -54,10 +55,10 @@ async function load(): Promise<void> {
 }
 
 /** Updates `hasQuorum`. A missing leader alone proves nothing: during an ordinary election, a linearizable read waits and succeeds. */
-async function followQuorum({ leaderNodeId, members }: ClusterAnswer): Promise<void> {
+async function followQuorum({ leaderNodeId, members, database }: ClusterAnswer): Promise<void> {
   const hasLeader = leaderNodeId !== null;
   const hadQuorum = hasQuorum.peek();
-  if (!hasLeader && !hasMajority(members)) loseQuorum();
+  if (!hasLeader && !(database?.isReachable ?? hasMajority(members))) loseQuorum();
   else if (hasLeader !== hadQuorum && !isChecking) {
     isChecking = true;
     const isBack = (await checkQuorum()) && !hadQuorum;

@@ -3,7 +3,7 @@
 import { useSignal } from "@preact/signals";
 import type { MemberAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { send } from "../app/api.ts";
+import { hasDatabase, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { exactly } from "../parts/fields.ts";
 
@@ -50,7 +50,10 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
           }}
         >
           <p>
-            The node is removed whether it is up or down. Its data directory cannot be used again.
+            The node is removed whether it is up or down.{" "}
+            {hasDatabase.value
+              ? "It joins again if its process is restarted."
+              : "Its data directory cannot be used again."}
           </p>
           <label>
             Type the node id to confirm

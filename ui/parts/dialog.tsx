@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
-import { errorText, hasQuorum, READ_ONLY } from "../app/api.ts";
+import { errorText, hasQuorum, readOnlyText } from "../app/api.ts";
 
 /** Props of `Dialog`. */
 export interface DialogProps {
@@ -38,7 +38,7 @@ export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: D
     }
     isBusy.value = false;
   };
-  const shownProblem = hasQuorum.value ? problem.value : READ_ONLY;
+  const shownProblem = hasQuorum.value ? problem.value : readOnlyText();
   return (
     <dialog ref={ref} aria-labelledby={id} onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
