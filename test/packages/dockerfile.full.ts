@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { freePorts } from "../processes/started-node.ts";
+import { PostgresServer } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Project } from "./project.ts";
 
@@ -64,16 +65,8 @@ async function build(context: string, root: string): Promise<Image> {
   return image;
 }
 
-test("the image of a project that installed the package from a file runs a workflow, and stops on SIGTERM", async () => {
-  const project = await Project.install();
-  onTestFinished(() => project.remove());
-  const root = await mkdtemp(join(tmpdir(), "raftwork-image-"));
-  onTestFinished(() => rm(root, { recursive: true, maxRetries: 5 }));
-  const deploy = fileURLToPath(new URL("../../deploy", import.meta.url));
-  await copy(deploy, ["Dockerfile", "workflows.mjs"], project.folder);
-  const { cwd, env, command } = await build(project.folder, root);
-  await project.remove();
-
+/** Starts the image, runs a workflow in it, and stops it. */
+async function greetIn({ cwd, env, command }: Image): Promise<void> {
   const [port] = await freePorts(1);
   const [program = "", ...args] = command;
   const node = spawn(program, args, {
@@ -89,5 +82,29 @@ test("the image of a project that installed the package from a file runs a workf
   expect((await promisify(execFile)(program, run, { cwd, env })).stdout).toContain("Hello Ada");
   node.kill("SIGTERM");
   expect(await exit).toEqual([0, null]);
+}
+
+test("the image of a project that installed the package from a file runs a workflow, and stops on SIGTERM", async () => {
+  const project = await Project.install();
+  onTestFinished(() => project.remove());
+  const root = await mkdtemp(join(tmpdir(), "raftwork-image-"));
+  onTestFinished(() => rm(root, { recursive: true, maxRetries: 5 }));
+  const deploy = fileURLToPath(new URL("../../deploy", import.meta.url));
+  await copy(deploy, ["Dockerfile", "workflows.mjs"], project.folder);
+  const image = await build(project.folder, root);
+  await project.remove();
+
+  await greetIn(image);
   expect(await readdir(join(root, "data"))).toContain("WITNESS");
+
+  // The same image with its log in PostgreSQL, without `pg` and with the oldest supported version.
+  await using database = await PostgresServer.start();
+  const { cwd, command } = image;
+  const env = { ...image.env, RAFTWORK_DATA_DIR: "", RAFTWORK_LOG: database.url() };
+  const started = promisify(execFile)(command[0] ?? "", command.slice(1), { cwd, env });
+  const stderr = expect.stringMatching(/^InvalidArgumentError.*npm install pg/) as string;
+  await expect(started).rejects.toMatchObject({ code: 2, stderr });
+  const install = ["install", "--no-audit", "--no-fund", "pg@8.11.0"];
+  await promisify(execFile)("npm", install, { cwd, env });
+  await greetIn({ cwd, env, command });
 }, 900_000);

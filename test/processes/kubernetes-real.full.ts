@@ -16,6 +16,7 @@ import { ControlPlane } from "./control-plane.ts";
 import { type Installed, install, StartedNodes } from "./started-node.ts";
 
 const MANIFESTS = fileURLToPath(new URL("../../deploy/kubernetes", import.meta.url));
+const MANIFEST = join(MANIFESTS, "raftwork.yaml");
 const PODS = ["raftwork-0", "raftwork-1", "raftwork-2"];
 /** Runs a command with the directory $0 where a pod has its service account. */
 const MOUNT_ACCOUNT = `mount -t tmpfs tmpfs /var/run && mkdir -p /var/run/secrets/kubernetes.io &&
@@ -71,7 +72,9 @@ class Deployment {
     await this.kubectl("create", "namespace", this.#namespace);
     const labels = ["enforce", "warn"].map((one) => `pod-security.kubernetes.io/${one}=restricted`);
     await this.kubectl("label", "namespace", this.#namespace, ...labels);
-    await this.kubectl("apply", "--validate=strict", "--warnings-as-errors", "-f", MANIFESTS);
+    await this.kubectl("apply", "--validate=strict", "--warnings-as-errors", "-f", MANIFEST);
+    const stateless = ["--dry-run=server", "-f", join(MANIFESTS, "postgres.yaml")];
+    await this.kubectl("apply", "--validate=strict", "--warnings-as-errors", ...stateless);
     await this.#plane.until(async () => {
       const names = await this.kubectl("get", "pods,endpointslices", "--output=name");
       return names.trim().split("\n").length === PODS.length + 1;
@@ -172,7 +175,7 @@ test("a missing Role and a misspelt service cause one warning each", async () =>
   const log = (): string => nodes.logOf("raftwork-0");
   // This line comes after 10 s, in which discovery has tried many times.
   await plane.until(() => log().includes("still waiting") && warningsOf(log()).length > 0);
-  await deployment.kubectl("apply", "-f", MANIFESTS);
+  await deployment.kubectl("apply", "-f", MANIFEST);
   await plane.until(() => log().includes("no such service"));
   expect(warningsOf(log())).toMatchObject([
     { msg: expect.stringContaining("list and watch endpointslices.discovery.k8s.io") },

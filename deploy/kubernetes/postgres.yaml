@@ -1,0 +1,66 @@
+# Replicas without volumes, whose log is in an existing PostgreSQL database. The image needs the package pg: npm install pg
+#   kubectl create secret generic raftwork-database --from-literal=url=postgres://user:password@host:5432/database
+#   kubectl apply -f postgres.yaml
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: raftwork-stateless
+spec:
+  # Any number: one is enough to run, and a second one takes over when it dies.
+  replicas: 2
+  selector:
+    matchLabels: { app: raftwork-stateless }
+  template:
+    metadata:
+      labels: { app: raftwork-stateless }
+    spec:
+      # Above the 10 s that `close` gives steps in flight.
+      terminationGracePeriodSeconds: 30
+      automountServiceAccountToken: false
+      # Together with the container's securityContext, this meets the Pod Security Standard "restricted".
+      securityContext:
+        seccompProfile: { type: RuntimeDefault }
+        runAsNonRoot: true
+        runAsUser: 1000
+      containers:
+        - name: node
+          image: registry.example/orders:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          env:
+            - name: RAFTWORK_LOG
+              valueFrom:
+                secretKeyRef: { name: raftwork-database, key: url }
+            # Unsets the variable of deploy/Dockerfile. The node then keeps its copy of the state in a temporary directory.
+            - name: RAFTWORK_DATA_DIR
+              value: ""
+            # Only the probes are open. raftwork.yaml says how to open the dashboard and the API.
+            - name: RAFTWORK_SERVER_HOST
+              value: 0.0.0.0
+            - name: RAFTWORK_SERVER_PORT
+              value: "7480"
+            - name: RAFTWORK_SERVER_AUTH_ANONYMOUS
+              value: none
+          ports:
+            - name: http
+              containerPort: 7480
+          # The server answers once the node has loaded the state from the database.
+          startupProbe:
+            httpGet: { path: /live, port: http }
+            periodSeconds: 5
+            failureThreshold: 120
+          # An outage of the database makes a node unready, but does not restart it.
+          livenessProbe:
+            httpGet: { path: /live, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /ready, port: http }
+            periodSeconds: 3
+            timeoutSeconds: 2
+            failureThreshold: 2
+          resources:
+            requests: { cpu: 500m, memory: 512Mi }
+            limits: { memory: 1Gi }

@@ -1,0 +1,225 @@
+/**
+ * Goal: the command line, the server, the dashboard and the example work on a log in PostgreSQL, and never print its password. Method: real
+ * processes, a real database and a real browser.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { postgresLog } from "raftwork/postgres";
+import { serve } from "raftwork/server";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { parse } from "yaml";
+import type { RunsAnswer } from "../../src/server/answers.ts";
+import { root } from "../examples/programs.ts";
+import { openBrowser, openPage } from "../page/browser.ts";
+import { built } from "../processes/started-node.ts";
+import { got } from "../server/support/served.ts";
+import { temporaryDirectory } from "../storage/support.ts";
+import { PostgresServer, query } from "../support/postgres.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+
+const PASSWORD = "hunter2";
+const MODULE = join(root, "test/cli/support/order-workflow.mjs");
+type Environment = Record<string, string>;
+
+interface Ended {
+  readonly code: number | null;
+  readonly output: string;
+}
+
+let server: PostgresServer;
+beforeAll(async () => {
+  server = await PostgresServer.start();
+});
+afterAll(() => server[Symbol.asyncDispose]());
+
+function launch(args: readonly string[], env: Environment) {
+  const child = spawn(process.execPath, args, { cwd: root, env });
+  onTestFinished(() => void child.kill("SIGKILL"));
+  let printed = "";
+  child.stdout.on("data", (data: Buffer) => void (printed += data.toString()));
+  const ended = Promise.all([once(child, "close"), text(child.stderr)]).then(([[code], errors]) => {
+    expect(errors + printed).not.toContain(PASSWORD);
+    return { code: code as number | null, output: errors + printed };
+  });
+  return { child, ended, printed: () => printed };
+}
+
+function raftwork(args: readonly string[], env: Environment = {}, input = ""): Promise<Ended> {
+  const { child, ended } = launch([built.command, ...args], env);
+  child.stdin.on("error", () => {}).end(input);
+  return ended;
+}
+
+function endedWith(code: number, output: string): Ended {
+  return { code, output: expect.stringContaining(output) as string };
+}
+
+/** Starts a node with `raftwork start`, and returns the address of its server. */
+async function start(env: Environment): Promise<{ url: string; stop(): Promise<void> }> {
+  const own = { RAFTWORK_SERVER_HOST: "127.0.0.1", RAFTWORK_SERVER_PORT: "0" };
+  const { child, ended, printed } = launch([built.command, "start", MODULE], { ...env, ...own });
+  const url = await Promise.race([
+    vi.waitUntil(() => /(http:\S+)\n/.exec(printed())?.[1], EVENTUALLY),
+    ended.then(({ output }) => Promise.reject(new Error(output))),
+  ]);
+  const stop = async (): Promise<void> => {
+    child.kill("SIGTERM");
+    expect(await ended).toMatchObject({ code: 0 });
+  };
+  return { url, stop };
+}
+
+/** Returns the status and the history of each run. */
+async function runsOf(url: string): Promise<Record<string, { status: string; events: object[] }>> {
+  const read = <T>(path: string): Promise<T> =>
+    vi.waitFor(async () => {
+      const { status, body } = await got<T>(`${url}api/v1/runs${path}`);
+      expect(status).toBe(200);
+      return body;
+    }, EVENTUALLY);
+  const runs = (await read<RunsAnswer>("")).runs.map(async ({ workflowId, status }) => {
+    const { events } = await read<{ events: object[] }>(`/${workflowId}/history`);
+    return [workflowId, { status, events }] as const;
+  });
+  return Object.fromEntries(await Promise.all(runs));
+}
+
+test("runs move from a directory into a database and back, as a user who may not create tables", async () => {
+  const directory = temporaryDirectory();
+  const [first, second] = [join(directory, "first.rwb"), join(directory, "second.rwb")];
+  const { order } = (await import(MODULE)) as { order: ReturnType<typeof defineWorkflow> };
+  await using old = await WorkflowRuntime.open({
+    dataDir: join(directory, "old"),
+    workflows: [order],
+    logLevel: "silent",
+  });
+  const { url: oldUrl } = await serve(old, { port: 0 });
+  for (const workflowId of ["done", "waiting"]) await old.startWorkflow(order, 0, { workflowId });
+  await old.getRun("done").signal("paid");
+  await old.getRun("done").waitForCompletion();
+  await expect
+    .poll(async () => JSON.stringify((await runsOf(oldUrl))["waiting"]), EVENTUALLY)
+    .toContain("Checkpoint");
+  const before = await runsOf(oldUrl);
+  const [sql, backedUp] = await Promise.all([
+    raftwork(["postgres", "sql", "--schema", "Shop-1", "--grant", "shop"]),
+    raftwork(["backup", first, "--url", oldUrl]),
+  ]);
+  expect(backedUp).toEqual(endedWith(0, "1 of order@1"));
+  await old.close();
+
+  const owner = await server.createDatabase();
+  await query(owner, `create role shop login; ${sql.output} ${sql.output}`);
+  const url = owner.replace("test@", `shop:${PASSWORD}@`);
+  await expect(query(url, 'create table "Shop-1".other ()')).rejects.toThrow("permission denied");
+  const env = { RAFTWORK_LOG: url, RAFTWORK_LOG_SCHEMA: "Shop-1" };
+  const restored = await raftwork(["restore", first], env, "y\n");
+  expect(restored).toEqual(endedWith(0, `a new cluster in the database 127.0.0.1:${server.port}/`));
+  expect(restored).toEqual(endedWith(0, "(schema Shop-1). It opens held"));
+
+  const node = await start(env);
+  const at = ["--url", node.url];
+  const [info, again, mixed] = await Promise.all([
+    raftwork(["cluster", "info", ...at]),
+    raftwork(["restore", first, "--yes", "--log", url, "--log-schema", "Shop-1"]),
+    raftwork(["restore", first, "--yes", "--data-dir", join(directory, "new")], env),
+  ]);
+  expect(info).toEqual(endedWith(0, "is held"));
+  expect(info).toEqual(endedWith(0, "The log is in PostgreSQL"));
+  expect(info.output).not.toMatch(/voter|quorum/);
+  expect(again).toEqual(endedWith(1, "it already has a cluster"));
+  expect(mixed).toEqual(endedWith(2, "unset the option log"));
+  expect(await runsOf(node.url)).toEqual(before);
+
+  for (const args of [
+    ["cluster", "release"],
+    ["signal", "waiting", "paid"],
+  ]) {
+    expect(await raftwork([...args, ...at])).toMatchObject({ code: 0 });
+  }
+  await expect
+    .poll(async () => (await runsOf(node.url))["waiting"]?.status, EVENTUALLY)
+    .toBe("completed");
+  const after = await runsOf(node.url);
+  expect(await raftwork(["backup", second, ...at])).toEqual(endedWith(0, "Running runs: none"));
+  await node.stop();
+
+  const dataDir = join(directory, "new");
+  const back = await raftwork(["restore", second, "--yes", "--data-dir", dataDir]);
+  expect(back).toEqual(endedWith(0, "Restored node node-1"));
+  await using returned = await WorkflowRuntime.open({ dataDir, logLevel: "silent" });
+  expect(await runsOf((await serve(returned, { port: 0 })).url)).toEqual(after);
+  const checked = await raftwork(["config", "check", "--data-dir", dataDir], env);
+  expect(checked).toEqual(endedWith(2, "has an embedded log"));
+});
+
+test("the commands of the configuration and their errors hide the password", async () => {
+  const url = server.url("missing").replace("@", `:${PASSWORD}@`);
+  const results = await Promise.all([
+    raftwork(["config", "print"], { RAFTWORK_LOG: url }),
+    raftwork(["config", "check", "--log", url]),
+    raftwork(["config", "check", "--log", `${url}?sslrootcert=missing.pem`]),
+    raftwork(["start", MODULE, `--log-url=${url}`]),
+    raftwork(["start", MODULE, "--log", url]),
+  ]);
+  expect(results).toEqual([
+    endedWith(0, "log.url  (set)  RAFTWORK_LOG"),
+    endedWith(0, "The configuration is valid"),
+    endedWith(2, "ENOENT"),
+    endedWith(2, "unknown option '--log-url="),
+    endedWith(1, "Create the database"),
+  ]);
+});
+
+test("the replicas of deploy/kubernetes/postgres.yaml become ready", async () => {
+  const manifest = parse(readFileSync(join(root, "deploy/kubernetes/postgres.yaml"), "utf8"));
+  const [container] = manifest.spec.template.spec.containers;
+  const secret = await server.createDatabase();
+  const variables = container.env as { name: string; value?: string }[];
+  const env = Object.fromEntries(variables.map(({ name, value = secret }) => [name, value]));
+  const nodes = await Promise.all(Array.from({ length: manifest.spec.replicas }, () => start(env)));
+  for (const { url } of nodes) {
+    const probe = new URL(container.readinessProbe.httpGet.path, url).href;
+    await expect.poll(async () => (await got(probe)).status, EVENTUALLY).toBe(200);
+  }
+  await Promise.all(nodes.map((node) => node.stop()));
+});
+
+test("example 27 books each payment once, however often it runs", async () => {
+  const run = (env: Environment): Promise<Ended> =>
+    launch(["--import", "tsx", "examples/27-postgres.ts"], env).ended;
+  expect(await run({})).toEqual(endedWith(1, "Set DATABASE_URL"));
+  const env = { DATABASE_URL: await server.createDatabase() };
+  expect(await run(env)).toEqual(endedWith(0, "9 payments, 3000 cents"));
+  expect(await run(env)).toEqual(endedWith(0, "9 payments, 3000 cents"));
+});
+
+test("health and the dashboard name an unreachable database, and recover with it", async () => {
+  const log = postgresLog({ url: await server.createDatabase(), lease: "500ms" });
+  await using runtime = await WorkflowRuntime.open({ log, logLevel: "silent" });
+  const { url } = await serve(runtime, { port: 0 });
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const { page } = await openPage(browser, `${url}?page=cluster`);
+  await page.getByText("The log is in PostgreSQL").waitFor();
+
+  await server.kill();
+  try {
+    const say = expect.stringContaining("The database is unreachable") as string;
+    await expect
+      .poll(() => got(`${url}health`), EVENTUALLY)
+      .toMatchObject({ status: 503, body: { checks: { leader: { ok: false, say } } } });
+    expect((await got(`${url}ready`)).status).toBe(503);
+    expect((await got(`${url}live`)).status).toBe(200);
+    await page.getByRole("alert").getByText("Database unreachable").waitFor();
+    expect(await page.locator("body").innerText()).not.toMatch(/quorum|majority|voter/i);
+  } finally {
+    await server.start();
+  }
+  await page.getByRole("alert").waitFor({ state: "detached" });
+  await expect.poll(async () => (await got(`${url}ready`)).status, EVENTUALLY).toBe(200);
+});
