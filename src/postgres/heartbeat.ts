@@ -199,7 +199,7 @@ export class Heartbeat {
       else if (known !== undefined) beats = known.seen === seen ? known.beats : 0;
       this.#silence.set(id, { seen, beats });
       if (row.removed) continue;
-      const node = { nodeId, address, labels, commandLevel: Number(row.level) };
+      const node = { nodeId, address, labels, commandLevel: row.level };
       nodes.push({ ...node, replicaId: id, incarnation: id, isConnected: beats < BEATS_PER_LEASE });
     }
     this.nodes = nodes;

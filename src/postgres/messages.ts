@@ -37,7 +37,7 @@ const SEND = `with sent as (insert into raftwork.message (to_node, from_node, ca
     from unnest($2::bigint[], $3::bigint[], $4::text[], $5::bytea[]) as message (node, call, method, bytes) returning to_node)
   select pg_notify($6, to_node::text) from sent group by to_node`;
 const RECEIVE = `with received as (delete from raftwork.message where to_node = $1 returning *)
-  select from_node as node, call, method, bytes from received order by id`;
+  select from_node::float8 as node, call::float8, method, bytes from received order by id`;
 
 /** The calls of one node. */
 export class Messages {
@@ -81,7 +81,7 @@ export class Messages {
         this.#outgoing.delete(message);
         scheduler.clearTimeout(timer);
         abortSignal?.removeEventListener("abort", aborted);
-        if (error !== undefined) reject(error as Error);
+        if (error !== undefined) reject(error);
       };
       const aborted = (): void => end(abortSignal?.reason);
       const timedOut = (): void => end(new CallTimeoutError({ peer, method, timeoutMs }));
@@ -89,8 +89,10 @@ export class Messages {
       abortSignal?.addEventListener("abort", aborted);
       this.#pending.set(message.call, (answer) => {
         if (answer === null) return end(new RuntimeClosedError());
-        if (answer.method === DONE) resolve(answer.bytes);
-        if (answer.method === DONE) return end();
+        if (answer.method === DONE) {
+          resolve(answer.bytes);
+          return end();
+        }
         const reason = answer.method === FAILED ? "failed" : "unknownMethod";
         const detail = Buffer.from(answer.bytes).toString();
         end(new RemoteCallError({ peer, method, reason, detail }));
@@ -139,7 +141,7 @@ export class Messages {
     if (this.#isClosed) return;
     for (const row of rows) {
       this.activeAt = this.#parts.scheduler.now();
-      if (row.method.startsWith("=")) this.#pending.get(Number(row.call))?.(row);
+      if (row.method.startsWith("=")) this.#pending.get(row.call)?.(row);
       else void this.#handle(row);
     }
   }

@@ -69,8 +69,8 @@ create unlogged table raftwork.message (
 );
 `;
 
-const INITIALIZE = `with made as (insert into raftwork.cluster (id) values ($1) on conflict do nothing returning 1)
-  insert into raftwork.log select ${ORIGIN}, ${ORIGIN}, $2, '' from made returning ${DURABLY}`;
+const INITIALIZE = `with made as (insert into raftwork.cluster (one, id) values (true, $1) on conflict do nothing returning 1)
+  insert into raftwork.log (idx, term, hash, bytes) select ${ORIGIN}, ${ORIGIN}, $2, '' from made returning ${DURABLY}`;
 const MISSING_PRIVILEGES = `select privilege || ' on ' || name as missing
   from unnest($2::text[]) name, unnest(array['select', 'insert', 'update', 'delete']) privilege
   where not has_table_privilege($1 || '.' || name, privilege)`;

@@ -1,11 +1,11 @@
 // A node without a name or a directory. Each step appends its start to a file, and inserts a row exactly once.
 import { appendFileSync } from "node:fs";
-import pg from "pg";
+import { Pool } from "pg";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog, transactions } from "raftwork/postgres";
 
 const { url, startsFile, steps } = JSON.parse(process.argv[2]);
-const db = transactions(new pg.Pool({ connectionString: url, max: 3 }).on("error", () => {}));
+const db = transactions(new Pool({ connectionString: url, max: 3 }).on("error", () => {}));
 const retry = { maximumAttempts: 1000, initialInterval: "20ms", maximumInterval: "200ms" };
 
 const payment = defineWorkflow({ name: "payment", version: 1 }, async (ctx) => {

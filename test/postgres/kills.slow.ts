@@ -1,22 +1,14 @@
 // Goal: killing nodes and PostgreSQL loses and repeats nothing. Method: three processes under load, whose steps record their starts in
 // a file and their writes in a table. Both are compared with the results that the callers got.
-import { type ChildProcess, execFile, fork } from "node:child_process";
+import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { promisify } from "node:util";
 import { expect, test, vi } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
-import {
-  freePort,
-  PostgresServer,
-  postgresProgram,
-  query,
-  serverDirectory,
-  unprivileged,
-} from "../support/postgres.ts";
+import { PostgresServer, query } from "../support/postgres.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Proxy } from "./proxy.ts";
@@ -48,7 +40,7 @@ class Node {
     this.exited = once(this.child, "exit").then(() => this.abandon());
   }
 
-  call(method: string, argument?: string): Promise<any> {
+  call(method: string, argument?: string) {
     const id = (this.#calls += 1);
     return new Promise((resolve, reject) => {
       this.#pending.set(id, ({ value, error }) => (error ? reject(error) : resolve(value)));
@@ -167,7 +159,7 @@ class Bank implements AsyncDisposable {
     }
   }
 
-  async #retried(method: string, argument: string, node?: Node): Promise<any> {
+  async #retried(method: string, argument: string, node?: Node) {
     for (;;) {
       try {
         return await (node ?? this.#anyNode()).call(method, argument);
@@ -185,10 +177,7 @@ const outOfOrder = (starts: Map<string, number[]>) =>
 
 /** Starts a standby, and resolves when commits wait for it. */
 async function startStandby(primary: PostgresServer): Promise<PostgresServer> {
-  const standby = new PostgresServer(serverDirectory(), await freePort());
-  const flags = ["-d", primary.url(), "-D", standby.directory, "-R", "-c", "fast", "--no-sync"];
-  await promisify(execFile)(postgresProgram("pg_basebackup"), flags, unprivileged());
-  await standby.start();
+  const standby = await primary.copy({ isStandby: true });
   await query(primary.url(), "alter system set synchronous_standby_names = '*'");
   await query(primary.url(), "select pg_reload_conf()");
   const replication =

@@ -330,6 +330,23 @@ describe("faults of the database", () => {
     });
   });
 
+  test("a node stops after a failover to an older copy, from which a new node continues", async () => {
+    await using primary = await PostgresServer.start();
+    await using proxy = new Proxy();
+    const url = await proxy.listen(primary.url());
+    const a = await open(url, "a");
+    await a.runWorkflow(tour, { labels: ["a"] });
+    await using older = await primary.copy({ isStandby: false });
+    await a.runWorkflow(tour, { labels: ["a"] });
+    proxy.switchTo(older.port);
+    const cause = { code: "ERR_DATABASE_LOST_COMMITS" };
+    await expect(a.runWorkflow(tour, { labels: ["a"] })).rejects.toMatchObject({ cause });
+    expect(executions).toHaveLength(2);
+    await a.close();
+    await using b = await open(url, "b");
+    expect(await b.countRuns({})).toBe(1);
+  });
+
   test("a new node refuses a log with a changed or missing entry", async () => {
     const url = await server.createDatabase();
     await (await open(url, "a")).runWorkflow(tour, { labels: ["a"] });

@@ -95,6 +95,16 @@ export class PostgresServer implements AsyncDisposable {
     return this.url(name);
   }
 
+  /** Starts a copy of the running server, which follows it if it is a standby. */
+  async copy({ isStandby }: { isStandby: boolean }): Promise<PostgresServer> {
+    const copy = new PostgresServer(serverDirectory(), await freePort());
+    const flags = ["-d", this.url(), "-D", copy.directory, "-c", "fast", "--no-sync"];
+    const program = postgresProgram("pg_basebackup");
+    await promisify(execFile)(program, isStandby ? [...flags, "-R"] : flags, unprivileged());
+    await copy.start();
+    return copy;
+  }
+
   /** Starts the server and resolves when it accepts connections. */
   async start(): Promise<void> {
     const own = { port: this.port, listen_addresses: "127.0.0.1", unix_socket_directories: "" };
