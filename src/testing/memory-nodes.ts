@@ -21,7 +21,8 @@ export interface MemoryNodeOptions
   readonly cluster: Omit<NonNullable<OpenRuntimeOptions["cluster"]>, "ClusterNode" | "transport">;
 }
 
-interface MemoryNodesOptions {
+/** The seed and the schedulers that all nodes share. */
+export interface MemoryNodesOptions {
   readonly seed: number;
   readonly scheduler: Scheduler;
   /** Scheduler for ticks, the network and disks. */
@@ -59,7 +60,7 @@ export class MemoryNodes {
     const host = Object.assign(this.host(nodeId), this.#newProcess());
     const { dying, scheduler, housekeeping } = host;
     const { frameBytesMax } = checkLimits(options.limits);
-    const opened = await openNode({
+    const opened = await this.openProcess({
       ...options,
       nodeId,
       scheduler,
@@ -120,6 +121,11 @@ export class MemoryNodes {
   voters(nodeId: string): string[] {
     const members = this.host(nodeId).opened?.core.cluster?.info().members ?? [];
     return members.filter(({ role }) => role === "voter").map((member) => member.nodeId);
+  }
+
+  /** Assembles a node from the parts of its process. */
+  protected openProcess(options: OpenRuntimeOptions): ReturnType<typeof openNode> {
+    return openNode(options);
   }
 
   /** Returns the machine of a node. A new one has an empty disk. */

@@ -20,7 +20,12 @@ import { SeededIds } from "../util/ids.ts";
 import { silentLogger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import type { RegisteredWorkflow, Registry } from "../workflow/execution/registry.ts";
-import { type MemoryNodeOptions, MemoryNodes, WRITE_DELAY_MS } from "./memory-nodes.ts";
+import {
+  type MemoryNodeOptions,
+  MemoryNodes,
+  type MemoryNodesOptions,
+  WRITE_DELAY_MS,
+} from "./memory-nodes.ts";
 import { TestClock } from "./test-clock.ts";
 import { TestPump } from "./test-pump.ts";
 import {
@@ -34,6 +39,8 @@ import { TestSteps } from "./test-steps.ts";
 
 /** Lets Raftwork's own tests observe and steer a cluster. */
 export interface ClusterHooks {
+  /** Creates the nodes. @defaultValue nodes with the embedded log */
+  readonly nodes?: ((options: MemoryNodesOptions, pump: TestPump) => MemoryNodes) | undefined;
   /** Changes the options of each start of a node. */
   readonly nodeOptions?: (nodeId: string, options: MemoryNodeOptions) => MemoryNodeOptions;
   /** Chooses the node that takes a call. @defaultValue a follower, for as long as it can serve */
@@ -101,14 +108,11 @@ export class SimulatedCluster {
     this.ids = new SeededIds(new SeededRandom(seed + 1));
     this.callTimeoutMs = parseDuration(options.callTimeout ?? "10s", "callTimeout");
     this.events = new EventHub<RuntimeEvents>(EVENT_NAMES, logger);
-    this.nodes = new MemoryNodes({
-      seed,
-      scheduler: clock.scheduler,
-      housekeeping: clock.housekeeping,
-    });
     const realTimeMs = parseDuration(options.stepGrace ?? "100ms", "stepGrace");
     const waiting = (): string => this.#status();
     this.pump = new TestPump({ clock, steps: this.steps, realTimeMs, waiting, logger });
+    const shared = { seed, scheduler: clock.scheduler, housekeeping: clock.housekeeping };
+    this.nodes = hooks.nodes?.(shared, this.pump) ?? new MemoryNodes(shared);
     const member = (): Member => {
       const commands = new CommandHandlers();
       return { workflows, commands, process: null, away: new AbortController() };

@@ -55,6 +55,7 @@ export class TestPump {
   #calls = 0;
   /** The real time that steps get, and the value of `changes` for which it was given. */
   #grace = { changes: -1, from: 0, turns: 0 };
+  readonly #held: Promise<unknown>[] = [];
 
   constructor(options: TestPumpOptions) {
     this.#options = options;
@@ -94,6 +95,11 @@ export class TestPump {
     );
   }
 
+  /** Lets real I/O take no virtual time: no callback runs until `work` is settled. */
+  hold(work: Promise<unknown>): void {
+    this.#held.push(work);
+  }
+
   #ended(awaiting: Awaiting): void {
     this.#calls += 1;
     this.#awaiting.delete(awaiting);
@@ -125,6 +131,7 @@ export class TestPump {
         else this.#rejectAll(new TestStalledError({ waiting: waiting() }));
       }
       await drained();
+      while (this.#held.length > 0) await Promise.allSettled(this.#held.splice(0)).then(drained);
     }
   }
 

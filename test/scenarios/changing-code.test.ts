@@ -1,7 +1,7 @@
 /** Goal: scenarios in which the code changes while runs are in progress. Method: one node and three, in every mode. */
 import { defineWorkflow, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
-import { MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { MODES, openIn, scenario, scenariosAreWhole, withPostgres } from "./modes.ts";
 
 const ROUNDS = 3;
 
@@ -24,7 +24,7 @@ const changed: Round = async (ctx) =>
   (await ctx.patched("courier")) ? ctx.step("courier", () => "courier") : old(ctx);
 const withoutMarker: Round = (ctx) => ctx.step("courier", () => "courier");
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(withPostgres(MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 118: runs in progress take the old branch in every iteration, others the new one, and the marker can be removed",

@@ -149,7 +149,8 @@ describe.each(MODES)("$mode", (mode) => {
       const written = await runtime.runWorkflow(workflow);
       await runtime.sleep("1m");
       // The live function sees what its step wrote. A replay runs no step and gets a different result, as a follower does.
-      expect(written).toBe(mode.replay === "always" ? 0 : 1);
+      // On PostgreSQL the step runs on a follower, so the leader's function does not see the write.
+      expect(written).toBe(mode.replay === "always" || mode.cluster?.log === "postgres" ? 0 : 1);
       expect(found).toEqual(mode.name === "M5" ? ["result"] : []);
     },
   );

@@ -1,11 +1,19 @@
 /** Goal: scenarios of single and bulk forks. Method: one node and three, in every mode. */
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { describe, expect } from "vitest";
-import { CALL_MODES, errorOf, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import {
+  CALL_MODES,
+  errorOf,
+  eventsOf,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
-describe.each(CALL_MODES)("$mode", (mode) => {
+describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   scenario(mode, "fork: a fixed program resumes at the failed step", async () => {
     const keys: string[] = [];
     const order = (isMended: boolean): WorkflowDefinition<number, string> =>

@@ -2,11 +2,19 @@
 import { defineWorkflow, matchesError, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
 import { cases } from "../support/suite.ts";
-import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import {
+  errorOf,
+  eventsOf,
+  MODES,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 const HOUR = 3_600_000;
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(withPostgres(MODES))("$mode", (mode) => {
   scenario(mode, "scenario 43: no sleep ends early, in many runs of twenty at a time", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, seed: number) => {
       const from = ctx.now();

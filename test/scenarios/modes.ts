@@ -2,12 +2,14 @@
  * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that replay a run after every event; M4 three
  * nodes whose leader is killed at a seeded random moment; M5 three nodes with the client on a follower. "M1 replay" is M1 with a
  * replay after every event. "client" is M5 with `raftwork/client` outside of the cluster, and "client SEED=n" is M4 with it.
+ * "postgres" and "postgres SEED=n" are M5 and M4 with the log in PostgreSQL.
  */
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import { ClientRuntime } from "../support/client-runtime.ts";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
+import { stopServer } from "../support/postgres-nodes.ts";
 import { IS_FULL, IS_SLOW, testSeed } from "../support/suite.ts";
 import { EXCEPTIONS } from "./exceptions.ts";
 
@@ -49,14 +51,25 @@ const REMOTE: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 2)
   isRemote: true,
 }));
 
+const POSTGRES: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 1)].map((base) => ({
+  ...base,
+  mode: base.mode.replace(base.name, "postgres"),
+  cluster: base.cluster && { ...base.cluster, log: "postgres" },
+}));
+
 /** The quick suite has the hardest mode of one node and of three, the slow one all others inside of a cluster, the full one all. */
 export const MODES: readonly Mode[] = IS_SLOW
-  ? [ONE_NODE, ...THREE_NODES, ...KILLED, ...(IS_FULL ? REMOTE : [])]
+  ? [ONE_NODE, ...THREE_NODES, ...KILLED, ...(IS_FULL ? [...REMOTE, ...POSTGRES] : [])]
   : [REPLAYED, ...KILLED];
 
 /** For scenarios about calls, which the slow suite runs through the client too. */
 export const CALL_MODES: readonly Mode[] =
   IS_SLOW && !IS_FULL ? [...MODES, ...REMOTE.slice(0, 1)] : MODES;
+
+/** For the files that the slow suite runs on PostgreSQL too. */
+export function withPostgres(modes: readonly Mode[]): readonly Mode[] {
+  return IS_SLOW && !IS_FULL ? [...modes, ...POSTGRES.slice(0, 1)] : modes;
+}
 
 function three(
   name: ModeName,
@@ -115,7 +128,12 @@ export function attempts(runtime: ScenarioRuntime, stepName: string): number {
 const declared = new Set<string>();
 
 /** Declares a scenario in one mode, unless the table of exceptions excludes it there. */
-export function scenario({ mode, name }: Mode, title: string, body: () => Promise<void>): void {
+export function scenario(
+  { mode, name, cluster }: Mode,
+  title: string,
+  body: () => Promise<void>,
+): void {
+  if (cluster?.log === "postgres") afterAll(stopServer);
   const isExcepted = EXCEPTIONS.some(
     (one) => title.startsWith(one.title) && one.modes.includes(name),
   );
@@ -130,7 +148,8 @@ export function scenariosAreWhole(): void {
     const titles = new Set(all.map(([, title]) => title));
     for (const title of titles) {
       const modes = all.filter(([, other]) => other === title).map(([mode]) => mode);
-      const expected = modes.length > MODES.length ? CALL_MODES : MODES;
+      const others = modes.includes("client") ? CALL_MODES : MODES;
+      const expected = modes.includes("postgres") ? withPostgres(others) : others;
       expect(modes, title).toEqual(expected.map(({ mode }) => mode));
     }
     expect(titles.size).toBeGreaterThan(0);

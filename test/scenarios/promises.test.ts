@@ -12,6 +12,7 @@ import {
   type ScenarioRuntime,
   scenario,
   scenariosAreWhole,
+  withPostgres,
 } from "./modes.ts";
 
 type Ids = Record<string, string>;
@@ -49,7 +50,7 @@ async function idOf(
   return ids[name] ?? "";
 }
 
-describe.each(CALL_MODES)("$mode", (mode) => {
+describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 64: any caller with the id can resolve a promise; the first settlement wins",

@@ -1,7 +1,15 @@
 /** Goal: scenarios of queries. Method: one node and three, in every mode. */
 import { defineWorkflow, query, RaftworkError } from "raftwork";
 import { describe, expect } from "vitest";
-import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import {
+  errorOf,
+  eventsOf,
+  MODES,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 const counter = defineWorkflow(
   {
@@ -21,7 +29,7 @@ const counter = defineWorkflow(
   },
 );
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(withPostgres(MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 70: a query sees everything acknowledged before it, and writes nothing",

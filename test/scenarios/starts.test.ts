@@ -4,7 +4,15 @@ import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { cases } from "../support/suite.ts";
-import { CALL_MODES, errorOf, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import {
+  CALL_MODES,
+  errorOf,
+  eventsOf,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: unknown) =>
   ctx.step("echo", () => input),
@@ -16,7 +24,7 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
   throw Object.assign(new RangeError("no luck"), { code: "E_LUCK" });
 });
 
-describe.each(CALL_MODES)("$mode", (mode) => {
+describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 1: a run returns its step's value; its history is start, step, end",

@@ -10,6 +10,7 @@ import {
   openIn,
   scenario,
   scenariosAreWhole,
+  withPostgres,
 } from "./modes.ts";
 
 class CardDeclined extends Error {
@@ -18,7 +19,7 @@ class CardDeclined extends Error {
 
 const FAST = { initialInterval: 10, jitter: "none" } as const;
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(withPostgres(MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 18: a step that fails twice runs three times; the history lists the attempts",

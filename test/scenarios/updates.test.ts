@@ -1,7 +1,15 @@
 /** Goal: scenarios of updates. Method: one node and three, in every mode. */
 import { defineWorkflow, query, update } from "raftwork";
 import { describe, expect } from "vitest";
-import { CALL_MODES, errorOf, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import {
+  CALL_MODES,
+  errorOf,
+  eventsOf,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 const hall = defineWorkflow(
   {
@@ -36,7 +44,7 @@ const hall = defineWorkflow(
   },
 );
 
-describe.each(CALL_MODES)("$mode", (mode) => {
+describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   scenario(
     mode,
     "scenario 76: an update is answered by its handler, and a refused one leaves no trace",

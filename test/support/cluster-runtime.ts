@@ -10,6 +10,7 @@ import { type RestartOptions, TestCluster } from "../../src/testing/test-cluster
 import type { TestRuntimeOptions } from "../../src/testing/test-runtime.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { STEP_PLACEMENT } from "./cluster.ts";
+import { PostgresNodes } from "./postgres-nodes.ts";
 import { StepCalls } from "./step-calls.ts";
 
 /** How the three nodes are used. */
@@ -22,6 +23,8 @@ export interface ClusterMode {
   readonly seed: number;
   /** Whether the leader is killed at a seeded random moment, at the latest when the runtime closes. */
   readonly kills: boolean;
+  /** @defaultValue the embedded log */
+  readonly log?: "postgres";
 }
 
 export type ClusterRuntimeOptions = Omit<TestRuntimeOptions, "seed" | "callTimeout">;
@@ -58,6 +61,7 @@ export class ClusterRuntime extends TestCluster {
       { ...options, logger, seed: mode.seed, replay: mode.replay },
       {
         hidesSeed: true,
+        nodes: mode.log && ((shared, pump) => new PostgresNodes(shared, pump)),
         entryNode: () => this.#entryNode(),
         nodeOptions: (nodeId, given) => this.#observed(nodeId, given),
       },
@@ -74,7 +78,9 @@ export class ClusterRuntime extends TestCluster {
     options: ClusterRuntimeOptions = {},
   ): Promise<ClusterRuntime> {
     const runtime = new ClusterRuntime(mode, options);
-    await runtime.cluster.open();
+    await runtime.cluster
+      .open()
+      .catch((error: Error) => runtime.#disconnecting(Promise.reject(error)));
     runtime.#client = NODES.find((id) => id !== runtime.cluster.leader) ?? "";
     return runtime;
   }
@@ -101,7 +107,7 @@ export class ClusterRuntime extends TestCluster {
 
   /** Closes all nodes after they have been compared. Idempotent. @throws when they do not agree. */
   override close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#disconnecting(this.#close());
     return this.#closing;
   }
 
@@ -179,6 +185,15 @@ export class ClusterRuntime extends TestCluster {
     await cluster.during(Promise.all(cores.map((core) => core.close({ drainMs: 0 }))));
     wrong.push(...this.#calls.wrong, ...this.#fatal);
     if (wrong.length > 0) throw new Error(`the nodes broke a promise:\n${wrong.join("\n")}`);
+  }
+
+  /** Ends the connection to PostgreSQL, if there is one, when `work` is settled. */
+  async #disconnecting(work: Promise<void>): Promise<void> {
+    try {
+      await work;
+    } finally {
+      if (this.cluster.nodes instanceof PostgresNodes) await this.cluster.nodes.disconnect();
+    }
   }
 
   /** Runs whose histories differ between nodes. */

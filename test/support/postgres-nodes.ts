@@ -1,0 +1,162 @@
+/**
+ * Nodes on virtual time whose log is in a real PostgreSQL, in a schema of their own. They call each other through the database, the
+ * leader runs no step that another node can run, and a killed node loses its disk.
+ *
+ * Invariants: nothing depends on real time. All nodes share one connection, on which PostgreSQL sends a statement's notifications before
+ * its result. No callback runs while a statement executes. `now()` in a statement reads a virtual clock.
+ */
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { Duplex } from "node:stream";
+import { createBrotliCompress, createBrotliDecompress } from "node:zlib";
+import { Client } from "pg";
+import { RuntimeClosedError } from "../../src/errors/index.ts";
+import type { Database } from "../../src/postgres/database.ts";
+import { databaseError } from "../../src/postgres/errors.ts";
+import { PostgresHost } from "../../src/postgres/host.ts";
+import { openTables } from "../../src/postgres/tables.ts";
+import { NodeCore } from "../../src/runtime/node-core.ts";
+import { runtimeOn } from "../../src/runtime/workflow-runtime.ts";
+import type { OpenRuntimeOptions, openNode } from "../../src/testing/custom-runtime.ts";
+import { MemoryNodes, type MemoryNodesOptions } from "../../src/testing/memory-nodes.ts";
+import type { TestPump } from "../../src/testing/test-pump.ts";
+import type { Scheduler } from "../../src/util/scheduler.ts";
+import { Registry } from "../../src/workflow/execution/registry.ts";
+import { PostgresServer } from "./postgres.ts";
+
+const SETTINGS = { leaseMs: 1000, snapshotAfterBytes: 1024 };
+/** Virtual time that a statement, a result or a notification travels, in ms. */
+const LATENCY_MS = 0.1;
+/** The most that the database's clock advances between two statements, in ms. A jump of time skips heartbeats, and must end no lease. */
+const CLOCK_STEP_MAX_MS = SETTINGS.leaseMs / 4;
+const NOW = "to_timestamp(current_setting('test.now')::float8 / 1000)";
+/** The leader trims only up to the previous snapshot. Few scenarios write two, so their nodes would never start from one. */
+const TRIM = "delete from raftwork.log where idx < (select snapshot_idx from raftwork.cluster)";
+
+let server: Promise<PostgresServer> | null = null;
+/** The pumps of the open clusters. */
+const pumps = new Set<TestPump>();
+
+/** Stops the server that the first cluster has started. Idempotent. */
+export async function stopServer(): Promise<void> {
+  const started = server;
+  server = null;
+  await (await started)?.[Symbol.asyncDispose]();
+}
+
+async function connect(): Promise<Client> {
+  server ??= PostgresServer.start({ fsync: "off", autovacuum: "off", jit: "off" });
+  const client = new Client((await server).url()).setMaxListeners(0);
+  await client.connect();
+  return client;
+}
+
+/** Snapshots are compressed in the thread pool, which must take no virtual time either. */
+function holdWhileCompressing(pump: TestPump): void {
+  for (const stream of pumps.size === 0 ? [createBrotliCompress(), createBrotliDecompress()] : []) {
+    Object.getPrototypeOf(stream.destroy()).end = function (this: Duplex, ...args: never) {
+      for (const each of pumps) each.hold(once(this, "close"));
+      return Duplex.prototype.end.apply(this, args);
+    };
+  }
+  pumps.add(pump);
+}
+
+export class PostgresNodes extends MemoryNodes {
+  readonly #schema = `scenario_${randomUUID().replaceAll("-", "")}`;
+  readonly #client = connect();
+  readonly #scheduler: Scheduler;
+  readonly #pump: TestPump;
+  /** The database's clock, and the virtual time at which it was set. */
+  #clock = { ms: 0, setAt: -Infinity };
+
+  constructor(options: MemoryNodesOptions, pump: TestPump) {
+    super(options);
+    this.#scheduler = options.scheduler;
+    this.#pump = pump;
+    holdWhileCompressing(pump);
+  }
+
+  override kill(nodeId: string): void {
+    super.kill(nodeId);
+    this.hosts.delete(nodeId);
+  }
+
+  override voters(nodeId: string): string[] {
+    const { members } = this.core(nodeId).clusterAdmin.info();
+    return members.filter(({ isConnected }) => isConnected).map((member) => member.nodeId);
+  }
+
+  async disconnect(): Promise<void> {
+    pumps.delete(this.#pump);
+    await (await this.#client).end();
+  }
+
+  protected override async openProcess(options: OpenRuntimeOptions): ReturnType<typeof openNode> {
+    const { housekeeping: scheduler = options.scheduler } = options;
+    const registry = new Registry();
+    for (const workflow of options.workflows) registry.add(workflow);
+    const database = this.#database(scheduler);
+    const clusterId = await openTables(database, this.#schema);
+    await database.query(TRIM);
+    const own = { ...SETTINGS, database, clusterId, scheduler, labels: options.execution.labels };
+    const execution = { ...options.execution, stepPlacement: "others" as const };
+    const core = await NodeCore.open({ ...options, registry, execution }, (dependencies) =>
+      PostgresHost.open({ ...options, ...dependencies, ...own }),
+    );
+    return { core, runtime: runtimeOn(core, { ...options, registry }) };
+  }
+
+  /** Returns the database as one process sees it. Its scheduler stops when it is killed. */
+  #database(scheduler: Scheduler): Database {
+    const rejects = new Set<(error: Error) => void>();
+    let isClosed = false;
+    const later = (action: () => void): void => {
+      scheduler.setTimeout(() => isClosed || action(), LATENCY_MS);
+    };
+    const query = <Row>(text: string, values: readonly unknown[] = []): Promise<Row[]> =>
+      new Promise<Row[]>((resolve, reject) => {
+        if (isClosed) throw new RuntimeClosedError();
+        rejects.add(reject);
+        const answer = (settle: () => void): void =>
+          later(() => rejects.delete(reject) && settle());
+        later(() =>
+          this.#pump.hold(
+            this.#execute(text, values).then(
+              (rows) => answer(() => resolve(rows as Row[])),
+              (error: Error) => answer(() => reject(databaseError(error, this.#schema))),
+            ),
+          ),
+        );
+      });
+    const database = {
+      name: this.#schema,
+      isListening: false,
+      query,
+      listen: async (channel: string, onNotification: (payload: string) => void) => {
+        if (database.isListening) return;
+        database.isListening = true;
+        const notified = ({ payload = "" }): void => later(() => onNotification(payload));
+        (await this.#client).on("notification", notified);
+        await query(`listen "${channel}"`).catch(() => null);
+      },
+      close: () => {
+        isClosed = true;
+        for (const reject of rejects) reject(new RuntimeClosedError());
+      },
+    };
+    return database;
+  }
+
+  async #execute(text: string, values: readonly unknown[]): Promise<unknown[]> {
+    const client = await this.#client;
+    if (text.includes("now()")) {
+      const setAt = this.#scheduler.now();
+      const ms = this.#clock.ms + Math.min(setAt - this.#clock.setAt, CLOCK_STEP_MAX_MS);
+      this.#clock = { ms, setAt };
+      await client.query(`set test.now = ${ms}`);
+    }
+    const statement = text.replaceAll("raftwork.", `${this.#schema}.`).replaceAll("now()", NOW);
+    return (await client.query(statement, [...values])).rows;
+  }
+}
