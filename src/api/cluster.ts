@@ -3,8 +3,8 @@ import type { Duration } from "../util/duration.ts";
 import type { CallOptions } from "./run.ts";
 
 /**
- * Role of a member. A voter counts towards the quorum; a learner only replicates the log. `joining`: registered, but not yet in the Raft
- * configuration.
+ * Role of a member. A voter counts towards the quorum; a learner does not, but takes calls and runs steps like a voter. A member is a
+ * learner while it catches up, or because of `cluster.votersMax`. `joining`: registered, but not yet in the Raft configuration.
  */
 export type MemberRole = "voter" | "learner" | "joining";
 
@@ -42,6 +42,8 @@ export interface ClusterInfo {
   readonly members: readonly ClusterMember[];
   /** Links that have been down for some seconds, including those between other nodes. A node that is down has none. */
   readonly brokenLinks: readonly BrokenLink[];
+  /** The `cluster.votersMax` that is in force; absent while all members are to vote. */
+  readonly votersMax?: number;
   /** Encryption of this node's data directory; absent if it is not encrypted. */
   readonly encryption?: EncryptionInfo;
   /** Present while a restored cluster is held: nothing runs until `release()`. */
@@ -97,7 +99,7 @@ export interface LeaveOptions extends Pick<CallOptions, "callTimeout"> {
 
 /** Options for transferring leadership. */
 export interface TransferOptions extends Pick<CallOptions, "callTimeout"> {
-  /** Id of the new leader. @defaultValue the most up-to-date voter */
+  /** Id of the new leader. Under `cluster.votersMax` it may be a learner, which takes the place of a voter. @defaultValue the most up-to-date voter */
   to?: string | undefined;
   /** Time that the leader's running steps get to finish before the transfer. @defaultValue 10 s */
   drain?: Duration | undefined;

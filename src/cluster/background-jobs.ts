@@ -25,6 +25,8 @@ interface ClusterJobsOptions {
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
   readonly labels?: readonly string[] | undefined;
+  readonly votersMax?: number | undefined;
+  readonly replaceVoterAfterMs?: number | undefined;
   /** Returns the workflows registered on this node. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: ClusterGroup;

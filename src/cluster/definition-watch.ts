@@ -1,5 +1,5 @@
 /**
- * DefinitionWatch finds workflow definitions that the leader is missing; their runs are blocked. Leadership moves to a voter that has a
+ * DefinitionWatch finds workflow definitions that the leader is missing; their runs are blocked. Leadership moves to a node that has a
  * missing one and all others in use that this leader has. Otherwise the runs wait and a warning is logged.
  *
  * The transfers end because each new leader can run strictly more of what is in use: if two nodes each miss a definition of the other,
@@ -14,7 +14,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { IntervalTimer } from "./interval-timer.ts";
 import type { PublishingGroup } from "./publishing.ts";
-import { canLead, transferToVoter } from "./transfer.ts";
+import { canSucceed, promoteAndTransfer } from "./transfer.ts";
 
 /** The part of the group that the watch uses. */
 export interface WatchedGroup extends PublishingGroup {
@@ -46,11 +46,12 @@ const BETWEEN_TRANSFERS_MS = 60_000;
 /** Time that steps in flight get to end before the transfer, in ms. */
 const DRAIN_MS = 10_000;
 
-/** A voter that could take over leadership. */
+/** A node that could take over leadership. */
 interface Candidate {
   readonly replicaId: number;
   /** Number of runs whose definition it has. */
   readonly runs: number;
+  readonly isLearner: boolean;
   readonly match: number;
 }
 
@@ -124,24 +125,30 @@ export class DefinitionWatch {
     });
   }
 
-  /** Picks a voter that has a missing definition and all those in use that this node has. Prefers the one that covers the most runs. */
+  /** Picks a node that has a missing definition and all those in use that this node has. Prefers the most runs covered, then a voter. */
   #successor(
     status: Status,
     of: Readonly<Record<"lacking" | "kept" | "inUse", readonly WorkflowInUse[]>>,
   ): number | null {
     const candidates = status.progress.flatMap((progress): Candidate[] => {
-      const { id: replicaId, match } = progress;
-      const has = canLead(progress, status) ? this.#publishedBy(replicaId) : undefined;
+      const { id: replicaId, isLearner, match } = progress;
+      const has = canSucceed(progress, status, this.#options.group)
+        ? this.#publishedBy(replicaId)
+        : undefined;
       if (has === undefined) return [];
       const isBetter = of.lacking.some((workflow) => isPublished(has.workflows, workflow));
       const isNoWorse = of.kept.every((workflow) => isPublished(has.workflows, workflow));
       if (!isBetter || !isNoWorse) return [];
       const covered = of.inUse.filter((workflow) => isPublished(has.workflows, workflow));
       const runs = covered.reduce((sum, workflow) => sum + workflow.runs, 0);
-      return [{ replicaId, match, runs }];
+      return [{ replicaId, isLearner, match, runs }];
     });
     const [best] = candidates.sort((one, other) => {
-      return other.runs - one.runs || other.match - one.match;
+      return (
+        other.runs - one.runs ||
+        Number(one.isLearner) - Number(other.isLearner) ||
+        other.match - one.match
+      );
     });
     return best?.replicaId ?? null;
   }
@@ -175,7 +182,7 @@ export class DefinitionWatch {
     if (recorded?.outcome !== "published" || this.#isStopped) return;
     await group.drain(DRAIN_MS);
     if (this.#isStopped) return;
-    await transferToVoter({ replica, scheduler, successor });
+    await promoteAndTransfer({ replica, scheduler, successor });
     // Ends only this drain: a concurrent close or leave has its own.
     group.endDrain();
   }
@@ -188,7 +195,7 @@ export class DefinitionWatch {
       const { name: workflowName, version: workflowVersion, runs } = workflow;
       this.#options.logger.warn(
         { workflowName, workflowVersion, runs },
-        "runs are blocked by a missing definition: no other voter has both it and all definitions in use on this node",
+        "runs are blocked by a missing definition: no other node that can lead has both it and all definitions in use on this node",
       );
     }
   }

@@ -1,15 +1,14 @@
 /**
  * Membership reconciles the Raft configuration with the members in the replicated state, one change at a time, and keeps the member
- * records up to date. A new replica is a learner until it has caught up.
+ * records up to date. A new replica is a learner until it has caught up, and stays one while `votersMax` members vote.
  *
- * It runs on every node but acts only on the leader. All of its input is replicated state, so a new leader continues where the old one
- * stopped.
+ * It runs on every node but acts only on the leader. Its input is replicated state, so a new leader continues where the old one stopped.
+ * Only the time for which a voter has been unreachable starts again.
  */
 import type { MemberResult } from "../machine/effects.ts";
 import type { MemberChange, MemberJoin, MemberLeave } from "../model/command.ts";
-import type { Members } from "../model/members.ts";
+import { type Members, votersMaxOf } from "../model/members.ts";
 import type { ConfChangeSingle } from "../raft/conf-change.ts";
-import { majorityOf } from "../raft/quorum.ts";
 import type { Status } from "../raft/status.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -18,6 +17,7 @@ import type { Scheduler } from "../util/scheduler.ts";
 import { IntervalTimer } from "./interval-timer.ts";
 import type { KnownNode } from "./messages.ts";
 import { isCaughtUp, successorOf } from "./transfer.ts";
+import { demotion, isActive, isChanging, isMajorityActive, responds } from "./voters.ts";
 
 /** The part of the group that membership changes use. */
 export interface MemberGroup {
@@ -34,6 +34,9 @@ export interface MembershipOptions {
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
   readonly labels?: readonly string[] | undefined;
+  readonly votersMax?: number | undefined;
+  /** Time after which a learner replaces an unreachable voter, in ms. @defaultValue 5 minutes */
+  readonly replaceVoterAfterMs?: number | undefined;
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
   /** Nodes that may stay; all others are removed. Null if any node may stay. */
@@ -52,6 +55,18 @@ const CHECK_INTERVAL_MS = 50;
  * away than the majority.
  */
 const CATCH_UP_CHECKS = 20;
+const REPLACE_VOTER_AFTER_MS = 300_000;
+
+/** The configuration that the leader moves towards. */
+interface Goal {
+  /** Replicas of the members. */
+  readonly desired: ReadonlySet<number>;
+  readonly votersMax: number;
+  /** Replicas that have been unreachable for too long to stay voters. */
+  readonly overdue: readonly number[];
+  /** A learner is promoted once it has caught up with this index. */
+  readonly recentCommit: number;
+}
 
 /** Manages the members of one group while this node leads. */
 export class Membership {
@@ -60,6 +75,8 @@ export class Membership {
   #isBusy = false;
   /** The commit index at the latest checks of this leader, the oldest first. */
   #commits: readonly number[] = [];
+  /** Time since which each replica has not responded to this leader. */
+  readonly #unreachableSince = new Map<number, number>();
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -81,7 +98,10 @@ export class Membership {
 
   #check(): void {
     const { group, logger } = this.#options;
-    if (!group.leads && this.#commits.length > 0) this.#commits = [];
+    if (!group.leads && this.#commits.length > 0) {
+      this.#commits = [];
+      this.#unreachableSince.clear();
+    }
     if (!group.leads || this.#isBusy) return;
     const command = this.#nextCorrection(group.members());
     if (command === null) {
@@ -105,13 +125,13 @@ export class Membership {
    * remove a member that a strict policy does not list.
    */
   #nextCorrection({ members, lastReplicaId }: Members): MemberJoin | MemberLeave | null {
-    const { self, incarnation, replicaId, commandLevel, labels } = this.#options;
+    const { self, incarnation, replicaId, commandLevel, labels, votersMax } = this.#options;
     const { advertisedAddressOf, onlyListed } = this.#options;
     const type = "MemberJoin";
     // Only the very first member adds itself. A later leader that is not a member has been removed.
     if (lastReplicaId === 0) {
       const { nodeId, address } = self;
-      return { type, nodeId, incarnation, address, replicaId, commandLevel, labels };
+      return { type, nodeId, incarnation, address, replicaId, commandLevel, labels, votersMax };
     }
     for (const member of members) {
       const advertised =
@@ -131,7 +151,11 @@ export class Membership {
     const status = replica.status();
     if (status === null) return;
     this.#commits = [...this.#commits.slice(-CATCH_UP_CHECKS), status.commit];
-    const changes = nextChanges(status, desired, this.#commits[0] ?? status.commit);
+    const votersMax = votersMaxOf(group.members());
+    const overdue = this.#overdue(votersMax === Infinity ? [] : status.progress);
+    const goal = { desired, votersMax, overdue, recentCommit: this.#commits[0] ?? status.commit };
+    const next = nextChanges(status, goal);
+    const changes = next.length > 0 ? next : nextDemotion(status, goal);
     if (changes.length === 0) return;
     const isItself = changes.some(({ type, peerId }) => type === "remove" && peerId === status.id);
     const successor = isItself ? successorOf(status, ({ id }) => desired.has(id)) : null;
@@ -143,64 +167,78 @@ export class Membership {
       else node.proposeConfChange({ transition: "auto", changes, context: NO_BYTES });
     });
   }
+
+  /** Records which of these replicas are unreachable, and returns those that have been for too long. */
+  #overdue(progress: Status["progress"]): number[] {
+    const { scheduler, replaceVoterAfterMs = REPLACE_VOTER_AFTER_MS } = this.#options;
+    const now = scheduler.now();
+    const since = this.#unreachableSince;
+    const silent = progress.filter((one) => !responds(one)).map(({ id }) => id);
+    for (const id of since.keys()) if (!silent.includes(id)) since.delete(id);
+    for (const id of silent) if (!since.has(id)) since.set(id, now);
+    return silent.filter((id) => now - (since.get(id) ?? now) >= replaceVoterAfterMs);
+  }
 }
 
-/**
- * Returns the next change from the current configuration towards the desired replicas; empty if none can be made now. A learner is
- * promoted once it has caught up with `recentCommit`.
- */
-function nextChanges(
-  status: Status,
-  desired: ReadonlySet<number>,
-  recentCommit: number,
-): ConfChangeSingle[] {
-  const { confState, progress, applied, pendingConfIndex } = status;
-  const { voters, learners, votersOutgoing } = confState;
-  // One change at a time. This does not wait until everything committed is applied, because a busy leader never gets there.
-  if (votersOutgoing.length > 0 || applied < pendingConfIndex) return [];
+/** Returns the next change that adds, promotes or removes a replica; empty if none can be made now. */
+function nextChanges(status: Status, goal: Goal): ConfChangeSingle[] {
+  const { desired, votersMax } = goal;
+  const { voters, learners } = status.confState;
+  if (isChanging(status)) return [];
   for (const peerId of desired) {
     if (!voters.includes(peerId) && !learners.includes(peerId)) {
       return [{ type: "addLearner", peerId }];
     }
   }
   const leavers = voters.filter((peerId) => !desired.has(peerId) && peerId !== status.id);
-  if (leavers.length > 1 && !isQuorumActive(status)) return [];
+  if (leavers.length > 1 && !isMajorityActive(voters, status)) return [];
   // Remove dead voters first: while the live ones still vote, every later change has a quorum.
   const gone = leavers.find((peerId) => !isActive(peerId, status)) ?? leavers[0];
-  for (const learner of progress) {
-    const { id, isLearner, recentlyActive } = learner;
-    if (!isLearner || !desired.has(id)) continue;
-    if (!isCaughtUp(learner, { commit: recentCommit }) || !recentlyActive) continue;
+  const hasVacancy = voters.filter((peerId) => desired.has(peerId)).length < votersMax;
+  const learner = hasVacancy ? readyLearner(status, goal) : undefined;
+  if (learner !== undefined) {
     // Promote and remove in the same change. Between two separate changes the quorum would be larger, and another lost disk at that moment
     // would cost the group its quorum permanently.
-    const change: ConfChangeSingle = { type: "addVoter", peerId: id };
+    const change: ConfChangeSingle = { type: "addVoter", peerId: learner };
     return gone === undefined ? [change] : [change, { type: "remove", peerId: gone }];
   }
   const idle = learners.find((peerId) => !desired.has(peerId));
   if (idle !== undefined) return [{ type: "remove", peerId: idle }];
   // Promote replacements before removing voters, so that the group does not shrink meanwhile.
-  const isWaiting = progress.some(
-    ({ id, isLearner, recentlyActive }) => isLearner && desired.has(id) && recentlyActive,
-  );
-  if (isWaiting) return [];
+  const isWaiting = status.progress.some((one) => {
+    // Permanent learners may be farther away than the voters, and then respond later in each round.
+    const isAlive = votersMax === Infinity ? one.recentlyActive : responds(one);
+    return one.isLearner && desired.has(one.id) && isAlive;
+  });
+  if (hasVacancy && isWaiting) return [];
   const leaving = gone ?? voters.find((peerId) => !desired.has(peerId));
   if (leaving === undefined) return [];
   // While other voters are down, the quorum may need this one. It stays until one of them returns or is removed too.
-  if (!isQuorumActive(status, { without: leaving })) return [];
+  const others = voters.filter((peerId) => peerId !== leaving);
+  if (!isMajorityActive(others, status)) return [];
   return [{ type: "remove", peerId: leaving }];
 }
 
-/**
- * Whether a quorum of the voters, optionally without one, has responded since the last check-quorum round. Only then does `recentlyActive`
- * show which are alive: right after a round it is false for all.
- */
-function isQuorumActive(status: Status, { without = 0 }: { without?: number } = {}): boolean {
-  const voters = status.confState.voters.filter((peerId) => peerId !== without);
-  return voters.filter((peerId) => isActive(peerId, status)).length >= majorityOf(voters.length);
+/** Returns the change that demotes a surplus voter, or replaces an overdue one with a learner; empty if none can be made now. */
+function nextDemotion(status: Status, goal: Goal): ConfChangeSingle[] {
+  const { desired, votersMax, overdue } = goal;
+  if (isChanging(status)) return [];
+  // Voters that are no longer members are on their way out, and count for neither side.
+  const staying = status.confState.voters.filter((peerId) => desired.has(peerId));
+  if (staying.length > votersMax) return demotion(status, { mayGo: (id) => desired.has(id) });
+  const learner = overdue.length === 0 ? undefined : readyLearner(status, goal);
+  if (learner === undefined) return [];
+  return demotion(status, { learner, mayGo: (id) => desired.has(id) && overdue.includes(id) });
 }
 
-function isActive(peerId: number, { id, progress }: Status): boolean {
-  return peerId === id || progress.some((one) => one.id === peerId && one.recentlyActive);
+/** Returns a member that is a learner, responds and has caught up. */
+function readyLearner({ progress }: Status, { desired, recentCommit }: Goal): number | undefined {
+  return progress.find((one) => {
+    const { id, isLearner, recentlyActive } = one;
+    return (
+      isLearner && desired.has(id) && recentlyActive && isCaughtUp(one, { commit: recentCommit })
+    );
+  })?.id;
 }
 
 /** Returns the nodes that a strict policy allows; null under other policies. */

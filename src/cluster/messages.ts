@@ -4,7 +4,14 @@ import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "../model/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
 import { LABELS } from "../model/members.ts";
-import { list, type MessageCodec, messageCodec, nullable, oneOf } from "../model/message-codec.ts";
+import {
+  list,
+  type MessageCodec,
+  messageCodec,
+  nullable,
+  oneOf,
+  optional,
+} from "../model/message-codec.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/published.ts";
 import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire.ts";
 import type { CallOptions, Transport } from "../transport/transport.ts";
@@ -118,12 +125,13 @@ export type TransferAnswer =
   | { readonly outcome: "notFound" }
   | { readonly outcome: "refused"; readonly reason: string };
 
-/** A member's command level, its labels and the workflows that it can run. */
+/** A member's command level, its options and the workflows that it can run. */
 export interface PublishRequest {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly commandLevel: number;
   readonly labels?: readonly string[] | undefined;
+  readonly votersMax?: number | undefined;
   readonly workflows: readonly PublishedWorkflow[];
 }
 
@@ -314,6 +322,7 @@ export const PUBLISH_CODEC: MessageCodec<PublishRequest> = messageCodec(
     incarnation: uint64,
     commandLevel: commandLevelFromWire,
     labels: LABELS,
+    votersMax: optional(uint32),
     workflows: PUBLISHED_WORKFLOWS,
   },
 );

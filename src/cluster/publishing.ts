@@ -1,8 +1,8 @@
 /**
- * Publishing: each member reports its workflows, labels and command level whenever the replicated state differs from them. The leader writes
- * the report to the log, so that every node, including a future leader, knows it.
+ * Publishing: each member reports its workflows, labels, `votersMax` and command level whenever the replicated state differs from them. The
+ * leader writes the report to the log, so that every node, including a future leader, knows it.
  */
-import { haveSameLabels, LABELS_LEVEL, levelOfAll, type Member } from "../model/members.ts";
+import { haveSameOptions, LABELS_LEVEL, levelOfAll, type Member } from "../model/members.ts";
 import type { Published, PublishedWorkflow } from "../model/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
@@ -28,6 +28,7 @@ export interface PublisherOptions {
   readonly incarnation: number;
   readonly commandLevel: number;
   readonly labels?: readonly string[] | undefined;
+  readonly votersMax?: number | undefined;
   /** Returns the workflows that this node can currently run. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: PublishingGroup;
@@ -108,8 +109,8 @@ export class Publisher {
   }
 
   #request(): PublishRequest {
-    const { nodeId, incarnation, commandLevel, labels, workflows } = this.#options;
-    return { nodeId, incarnation, commandLevel, labels, workflows: workflows() };
+    const { nodeId, incarnation, commandLevel, labels, votersMax, workflows } = this.#options;
+    return { nodeId, incarnation, commandLevel, labels, votersMax, workflows: workflows() };
   }
 }
 
@@ -131,7 +132,7 @@ export async function handlePublish(
   group: PublishingGroup,
 ): Promise<PublishAnswer> {
   if (!group.leads) return "again";
-  const { nodeId, incarnation, commandLevel, labels, workflows } = request;
+  const { nodeId, incarnation, commandLevel, labels, votersMax, workflows } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   // The node is not recorded as a member yet, or has been removed.
   if (member?.incarnation !== incarnation) return "again";
@@ -142,6 +143,7 @@ export async function handlePublish(
       replicaId: 0,
       commandLevel,
       labels,
+      votersMax,
     });
   }
   if (haveWorkflowsChanged(request, group)) {
@@ -159,7 +161,7 @@ function needsPublishing(request: PublishRequest, group: PublishingGroup): boole
 
 function hasMemberChanged(request: PublishRequest, member: Member, group: MemberGroup): boolean {
   if (member.commandLevel !== request.commandLevel) return true;
-  return !haveSameLabels(member, request) && levelOfAll(group.members().members) >= LABELS_LEVEL;
+  return !haveSameOptions(member, request) && levelOfAll(group.members().members) >= LABELS_LEVEL;
 }
 
 function haveWorkflowsChanged(

@@ -1,6 +1,6 @@
 /**
  * Leadership transfer. Any node accepts the request and forwards it to the leader, retrying until the call's deadline. The leader picks a
- * successor, drains its steps and transfers.
+ * successor, drains its steps and transfers. Under `votersMax`, a successor that is a learner is promoted first.
  */
 import {
   MemberNotFoundError,
@@ -8,7 +8,9 @@ import {
   RuntimeClosedError,
   TransferRefusedError,
 } from "../errors/index.ts";
+import { votersMaxOf } from "../model/members.ts";
 import type { ProgressStatus, Status } from "../raft/status.ts";
+import { NO_BYTES } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -22,6 +24,7 @@ import {
   type TransferRequest,
 } from "./messages.ts";
 import { pause } from "./removal.ts";
+import { demotion, isChanging } from "./voters.ts";
 
 /** Dependencies of a transfer on the leader. */
 export interface TransferParts {
@@ -66,7 +69,7 @@ export async function handleTransfer(
   const target = members.find((member) => member.nodeId === to);
   if (to !== "" && target === undefined) return { outcome: "notFound" };
   const successor = target?.replicaId ?? successorOf(status, (one) => canLead(one, status));
-  const reason = successor === null ? NO_SUCCESSOR : refusalReason(successor, status);
+  const reason = successor === null ? NO_SUCCESSOR : refusalReason(successor, status, group);
   if (successor === null || reason !== null) {
     if (scheduler.now() >= deadline) return { outcome: "refused", reason: reason ?? NO_SUCCESSOR };
     await new Promise<void>((resolve) => scheduler.setTimeout(resolve, RETRY_DELAY_MS));
@@ -74,7 +77,7 @@ export async function handleTransfer(
   }
   await group.drain(drainMs);
   try {
-    await transferToVoter({ replica, scheduler, successor });
+    await promoteAndTransfer({ replica, scheduler, successor });
   } finally {
     group.endDrain();
   }
@@ -149,11 +152,12 @@ async function requestTransfer(
 }
 
 /** Returns why a replica cannot take over leadership now; null if it can. */
-function refusalReason(replicaId: number, status: Status): string | null {
+function refusalReason(replicaId: number, status: Status, group: WatchedGroup): string | null {
   const progress = status.progress.find(({ id }) => id === replicaId);
   if (progress === undefined) return "it is not a voter yet";
-  if (canLead(progress, status)) return null;
-  if (!status.confState.voters.includes(replicaId)) return "it is not a voter";
+  if (canSucceed(progress, status, group)) return null;
+  const isLimited = votersMaxOf(group.members()) !== Infinity;
+  if (!isLimited && !status.confState.voters.includes(replicaId)) return "it is not a voter";
   return progress.recentlyActive ? "it has not caught up" : "it does not respond";
 }
 
@@ -163,6 +167,8 @@ function refusalReason(replicaId: number, status: Status): string | null {
 const LEADER_TRANSFER_MS = 250;
 /** Interval between checks of a transfer in progress, in ms. */
 const CHECK_INTERVAL_MS = 5;
+/** Time that a learner gets to become a voter and take over, in ms. */
+const PROMOTION_MS = 5000;
 /** A peer that lags by at most this many entries has caught up. */
 const CAUGHT_UP_ENTRIES = 256;
 
@@ -179,10 +185,19 @@ export function isCaughtUp(
 
 /** Whether a peer could take over leadership at once: an active voter that has caught up and has not reported an unresponsive host. */
 export function canLead(progress: ProgressStatus, status: Status): boolean {
-  const { id, isLearner, recentlyActive, hostSilent } = progress;
-  const isVoter = status.confState.voters.includes(id) && !isLearner;
-  const answers = recentlyActive && hostSilent !== true;
-  return id !== status.id && isVoter && answers && isCaughtUp(progress, status);
+  const isVoter = status.confState.voters.includes(progress.id) && !progress.isLearner;
+  return isVoter && isReady(progress, status);
+}
+
+/** Like {@link canLead}, but under `votersMax` also true for a learner, which {@link promoteAndTransfer} can make the leader. */
+export function canSucceed(progress: ProgressStatus, status: Status, group: WatchedGroup): boolean {
+  const isLimited = votersMaxOf(group.members()) !== Infinity;
+  return isLimited && progress.isLearner ? isReady(progress, status) : canLead(progress, status);
+}
+
+function isReady(progress: ProgressStatus, status: Status): boolean {
+  const answers = progress.recentlyActive && progress.hostSilent !== true;
+  return progress.id !== status.id && answers && isCaughtUp(progress, status);
 }
 
 /**
@@ -207,6 +222,36 @@ export function successorOf(
 
 function unresponsiveRank({ hostSilent }: ProgressStatus): number {
   return hostSilent === true ? 1 : 0;
+}
+
+/** Like {@link transferToVoter}, but a successor that is a learner first takes the place of a voter. */
+export async function promoteAndTransfer(
+  parts: Pick<TransferParts, "replica" | "scheduler"> & { readonly successor: number },
+): Promise<void> {
+  const { replica, scheduler, successor } = parts;
+  if (replica.status()?.confState.learners.includes(successor) !== true) {
+    await transferToVoter(parts);
+    return;
+  }
+  const deadline = scheduler.now() + PROMOTION_MS;
+  while (scheduler.now() < deadline) {
+    const status = replica.status();
+    const progress = status?.progress.find(({ id }) => id === successor);
+    // This node no longer leads, or the successor was removed.
+    if (status === null || progress === undefined) return;
+    if (!isChanging(status) && isReady(progress, status)) {
+      const changes = progress.isLearner ? demotion(status, { learner: successor }) : [];
+      if (changes.length > 0) {
+        replica.steer((node) =>
+          node.proposeConfChange({ transition: "auto", changes, context: NO_BYTES }),
+        );
+      }
+      // The successor cannot campaign before it has applied its promotion, so this may take several attempts.
+      if (!progress.isLearner) await transferToVoter(parts);
+      if (replica.status()?.role !== "leader") return;
+    }
+    await new Promise<void>((resolve) => scheduler.setTimeout(resolve, RETRY_DELAY_MS));
+  }
 }
 
 /**

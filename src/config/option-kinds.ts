@@ -64,6 +64,8 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["cluster.policy", "choice"],
   ["cluster.discovery", "data"],
   ["cluster.bootstrapExpect", "number"],
+  ["cluster.votersMax", "number"],
+  ["cluster.replaceVoterAfter", "duration"],
   ["cluster.tls.ca", "path"],
   ["cluster.tls.cert", "path"],
   ["cluster.tls.key", "path"],

@@ -757,6 +757,9 @@ export namespace raftwork {
         /** PublishRequest labels. */
         labels: string[];
 
+        /** PublishRequest votersMax. */
+        votersMax: number;
+
         /**
          * Encodes the specified PublishRequest message. Does not implicitly {@link raftwork.PublishRequest.verify|verify} messages.
          * @param message PublishRequest message or plain object to encode
@@ -795,6 +798,9 @@ export namespace raftwork {
 
             /** PublishRequest labels */
             labels?: (string[]|null);
+
+            /** PublishRequest votersMax */
+            votersMax?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6101,6 +6107,9 @@ export namespace raftwork {
         /** MemberJoin labels. */
         labels: string[];
 
+        /** MemberJoin votersMax. */
+        votersMax: number;
+
         /**
          * Encodes the specified MemberJoin message. Does not implicitly {@link raftwork.MemberJoin.verify|verify} messages.
          * @param message MemberJoin message or plain object to encode
@@ -6142,6 +6151,9 @@ export namespace raftwork {
 
             /** MemberJoin labels */
             labels?: (string[]|null);
+
+            /** MemberJoin votersMax */
+            votersMax?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -8630,6 +8642,9 @@ export namespace raftwork {
         /** MemberRecord labels. */
         labels: string[];
 
+        /** MemberRecord votersMax. */
+        votersMax: number;
+
         /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link raftwork.MemberRecord.verify|verify} messages.
          * @param message MemberRecord message or plain object to encode
@@ -8671,6 +8686,9 @@ export namespace raftwork {
 
             /** MemberRecord labels */
             labels?: (string[]|null);
+
+            /** MemberRecord votersMax */
+            votersMax?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -1801,6 +1801,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {number|null} [commandLevel] PublishRequest commandLevel
          * @property {Array.<raftwork.PublishedWorkflow.$Properties>|null} [workflows] PublishRequest workflows
          * @property {Array.<string>|null} [labels] PublishRequest labels
+         * @property {number|null} [votersMax] PublishRequest votersMax
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -1875,6 +1876,14 @@ export const raftwork = $root.raftwork = (() => {
         PublishRequest.prototype.labels = $util.emptyArray;
 
         /**
+         * PublishRequest votersMax.
+         * @member {number} votersMax
+         * @memberof raftwork.PublishRequest
+         * @instance
+         */
+        PublishRequest.prototype.votersMax = 0;
+
+        /**
          * Encodes the specified PublishRequest message. Does not implicitly {@link raftwork.PublishRequest.verify|verify} messages.
          * @function encode
          * @memberof raftwork.PublishRequest
@@ -1902,6 +1911,8 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 5, wireType 2 =*/42).string(message.labels[i]);
+            if (message.votersMax != null && $Object.hasOwnProperty.call(message, "votersMax") && message.votersMax !== 0)
+                writer.uint32(/* id 6, wireType 0 =*/48).uint32(message.votersMax);
             return writer;
         };
 
@@ -1983,6 +1994,15 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.labels && message.labels.length))
                             message.labels = [];
                         message.labels.push(reader.stringVerify());
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.votersMax = value;
+                        else
+                            delete message.votersMax;
                         continue;
                     }
                 }
@@ -15571,6 +15591,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {number|null} [replicaId] MemberJoin replicaId
          * @property {number|null} [commandLevel] MemberJoin commandLevel
          * @property {Array.<string>|null} [labels] MemberJoin labels
+         * @property {number|null} [votersMax] MemberJoin votersMax
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -15652,6 +15673,14 @@ export const raftwork = $root.raftwork = (() => {
         MemberJoin.prototype.labels = $util.emptyArray;
 
         /**
+         * MemberJoin votersMax.
+         * @member {number} votersMax
+         * @memberof raftwork.MemberJoin
+         * @instance
+         */
+        MemberJoin.prototype.votersMax = 0;
+
+        /**
          * Encodes the specified MemberJoin message. Does not implicitly {@link raftwork.MemberJoin.verify|verify} messages.
          * @function encode
          * @memberof raftwork.MemberJoin
@@ -15680,6 +15709,8 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
+            if (message.votersMax != null && $Object.hasOwnProperty.call(message, "votersMax") && message.votersMax !== 0)
+                writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.votersMax);
             return writer;
         };
 
@@ -15771,6 +15802,15 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.labels && message.labels.length))
                             message.labels = [];
                         message.labels.push(reader.stringVerify());
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.votersMax = value;
+                        else
+                            delete message.votersMax;
                         continue;
                     }
                 }
@@ -21847,6 +21887,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {string|null} [address] MemberRecord address
          * @property {number|null} [commandLevel] MemberRecord commandLevel
          * @property {Array.<string>|null} [labels] MemberRecord labels
+         * @property {number|null} [votersMax] MemberRecord votersMax
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -21928,6 +21969,14 @@ export const raftwork = $root.raftwork = (() => {
         MemberRecord.prototype.labels = $util.emptyArray;
 
         /**
+         * MemberRecord votersMax.
+         * @member {number} votersMax
+         * @memberof raftwork.MemberRecord
+         * @instance
+         */
+        MemberRecord.prototype.votersMax = 0;
+
+        /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link raftwork.MemberRecord.verify|verify} messages.
          * @function encode
          * @memberof raftwork.MemberRecord
@@ -21956,6 +22005,8 @@ export const raftwork = $root.raftwork = (() => {
             if (message.labels != null && message.labels.length)
                 for (let i = 0; i < message.labels.length; ++i)
                     writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
+            if (message.votersMax != null && $Object.hasOwnProperty.call(message, "votersMax") && message.votersMax !== 0)
+                writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.votersMax);
             return writer;
         };
 
@@ -22047,6 +22098,15 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.labels && message.labels.length))
                             message.labels = [];
                         message.labels.push(reader.stringVerify());
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.votersMax = value;
+                        else
+                            delete message.votersMax;
                         continue;
                     }
                 }

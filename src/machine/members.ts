@@ -7,7 +7,7 @@
  */
 import type { MemberChange, MemberJoin, MemberLeave, MemberPublish } from "../model/command.ts";
 import {
-  haveSameLabels,
+  haveSameOptions,
   levelOfAll,
   MEMBERS_CODEC,
   type Member,
@@ -49,10 +49,11 @@ export function applyMemberChange(command: MemberChange, changes: BatchChanges):
   }
 }
 
-/** A node joins, changes its address, version or labels, or returns with an empty directory. */
+/** A node joins, changes its address, version or options, or returns with an empty directory. */
 function join(command: MemberJoin, changes: BatchChanges): MemberResult {
-  const { nodeId, incarnation, address, commandLevel, labels } = command;
-  const fields = { nodeId, incarnation, address, commandLevel, ...(labels && { labels }) };
+  const { nodeId, incarnation, address, commandLevel, labels, votersMax } = command;
+  const options = { ...(labels && { labels }), ...(votersMax && { votersMax }) };
+  const fields = { nodeId, incarnation, address, commandLevel, ...options };
   const known = readMembers(changes);
   const before = known.members.find((member) => member.nodeId === nodeId);
   if (before !== undefined && incarnation < before.incarnation) {
@@ -65,7 +66,7 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   }
   if (isSameIncarnation) {
     const isSame = address === before.address && commandLevel === before.commandLevel;
-    if (!isSame || !haveSameLabels(command, before)) {
+    if (!isSame || !haveSameOptions(command, before)) {
       const changed = known.members.map((member) =>
         member === before ? { ...fields, replicaId: member.replicaId } : member,
       );

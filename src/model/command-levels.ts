@@ -75,8 +75,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   [21, new Map([[6, 2]])],
   // Retire: held.
   [23, new Map([[4, 2]])],
-  // MemberJoin: labels.
-  [24, new Map([[6, 3]])],
+  // MemberJoin: labels, voters_max.
+  [
+    24,
+    new Map([
+      [6, 3],
+      [7, 3],
+    ]),
+  ],
   // Send: keeps_child.
   [30, new Map([[6, 3]])],
   // RunFork: place, open_children.

@@ -7,7 +7,7 @@ import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "./limits.
 import { LABELS } from "./members.ts";
 import { optional } from "./message-codec.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "./published.ts";
-import { flag, id, malformed, name, text, uint64 } from "./wire.ts";
+import { flag, id, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
 /** Part of the history of an ended run. The part with the last event also deletes the run. */
 export interface RetiredRun {
@@ -57,6 +57,8 @@ export interface MemberJoin {
   readonly commandLevel: number;
   /** Replace the member's labels. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
+  /** Replaces the member's limit on voters. @defaultValue none */
+  readonly votersMax?: number | undefined;
 }
 
 /** Removes a member. */
@@ -170,6 +172,7 @@ export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPubl
     replicaId: uint64,
     commandLevel: commandLevelFromWire,
     labels: LABELS,
+    votersMax: optional(uint32),
   }),
   MemberLeave: tableForm(25, "MemberLeave", { nodeId: name, replicaId: uint64 }),
   MemberPublish: tableForm(26, "MemberPublish", {

@@ -9,7 +9,7 @@ import {
   messageCodec,
   optional,
 } from "./message-codec.ts";
-import { name, text, uint64 } from "./wire.ts";
+import { name, text, uint32, uint64 } from "./wire.ts";
 
 /** One node of a group. */
 export interface Member {
@@ -24,9 +24,11 @@ export interface Member {
   readonly commandLevel: number;
   /** Its option `labels`; missing if it has none. */
   readonly labels?: readonly string[] | undefined;
+  /** Its option `cluster.votersMax`; missing if it has none. */
+  readonly votersMax?: number | undefined;
 }
 
-/** Command level from which members store their labels. */
+/** Command level from which members store their labels and `votersMax`. */
 export const LABELS_LEVEL = 3;
 /** Maximum number of labels that are stored for a member. */
 export const LABELS_MAX = 64;
@@ -60,6 +62,7 @@ const MEMBER: MessageCodec<Member> = messageCodec("MemberRecord", raftwork.Membe
   address: text,
   commandLevel: commandLevelFromWire,
   labels: LABELS,
+  votersMax: optional(uint32),
 });
 
 /** Encoding of the members. */
@@ -74,10 +77,16 @@ export function levelOfAll(members: readonly Pick<Member, "commandLevel">[]): nu
   return Math.min(...members.map(({ commandLevel }) => commandLevel));
 }
 
-/** Whether both have the same labels, in the same order. */
-export function haveSameLabels(
-  one: Pick<Member, "labels">,
-  other: Pick<Member, "labels">,
+/** Returns the limit on voters that is in force: the highest that a member has set, or Infinity if none has. */
+export function votersMaxOf({ members }: Members): number {
+  return Math.max(0, ...members.map(({ votersMax = 0 }) => votersMax)) || Infinity;
+}
+
+/** Whether both have the same `votersMax`, and the same labels in the same order. */
+export function haveSameOptions(
+  one: Pick<Member, "labels" | "votersMax">,
+  other: Pick<Member, "labels" | "votersMax">,
 ): boolean {
+  if (one.votersMax !== other.votersMax) return false;
   return JSON.stringify(one.labels ?? []) === JSON.stringify(other.labels ?? []);
 }

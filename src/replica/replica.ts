@@ -434,6 +434,7 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
     checkQuorum: true,
     preVote: true,
     commitInVotes: true,
+    learnerTimeout: true,
     durableCampaigns: true,
     disableProposalForwarding: true,
     stepDownOnRemoval: true,

@@ -2,6 +2,7 @@
  * NodeCore assembles one node: Raft host, workflows and events. Its clock, random numbers and disk are injected, so tests and simulators
  * run the same node on virtual time with an in-memory disk.
  */
+
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
 import { optionsObject } from "../api/options.ts";
@@ -14,6 +15,7 @@ import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { HistoryLimits, Retention } from "../model/limits.ts";
+import { NO_MEMBERS, votersMaxOf } from "../model/members.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
@@ -255,8 +257,10 @@ export class NodeCore {
     const info = (): ClusterInfo => {
       try {
         const hold = this.#group?.hold;
+        const votersMax = votersMaxOf(this.#group?.members() ?? NO_MEMBERS);
         return {
           ...admin.info(),
+          ...(votersMax !== Infinity && { votersMax }),
           ...(encryption && { encryption: encryption.usage }),
           ...(hold && { held: { backupTime: hold.backupTime } }),
         };

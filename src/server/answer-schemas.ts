@@ -323,6 +323,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
     }),
   ),
   brokenLinks: v.array(v.object({ from: v.string(), to: v.string() })),
+  votersMax: v.optional(v.number()),
   encryption: v.optional(
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),

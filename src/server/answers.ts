@@ -671,6 +671,8 @@ export interface ClusterAnswer {
   readonly term: number;
   readonly members: readonly MemberAnswer[];
   readonly brokenLinks: readonly BrokenLinkAnswer[];
+  /** The limit on voters that is in force; absent while all members are to vote. */
+  readonly votersMax?: number | undefined;
   /** Names of the encryption keys of the node that responds; absent if its data directory is not encrypted. */
   readonly encryption?:
     | {

@@ -18,6 +18,7 @@ interface Cluster {
   readonly members: readonly Member[];
   readonly brokenLinks: readonly Link[];
   readonly database?: { readonly isReachable: boolean } | undefined;
+  readonly votersMax?: number | undefined;
 }
 
 /** Explains why nothing runs in a held cluster. */
@@ -38,7 +39,7 @@ export function quorumText(info: Cluster): string {
   if (voters.length <= 1) return "Single node: the cluster is available while this process runs.";
   const answering = voters.filter(({ isConnected }) => isConnected).length;
   const spare = answering - majorityOf(voters);
-  const known = `${answering} of ${voters.length} voters are reachable`;
+  const known = `${answering} of ${voters.length} voters${learnersText(info)} are reachable`;
   if (spare < 0) return `${known}: no quorum, so nothing can be committed.`;
   if (leaderNodeId === null) return `${known}, but no leader is known.`;
   const failures = spare === 1 ? "1 more failure" : `${spare || "no"} more failures`;
@@ -53,6 +54,14 @@ export function databaseText({ database, leaderNodeId }: Cluster): string {
   return leaderNodeId === null
     ? "No leader is known: a node takes over when the last leader's lease has expired"
     : "The log is in PostgreSQL: the cluster is available while the database and any one node are running";
+}
+
+/** Counts the learners, where `votersMax` makes them permanent. */
+function learnersText({ members, votersMax }: Cluster): string {
+  const learners = members.filter(({ role }) => role === "learner");
+  if (votersMax === undefined || learners.length === 0) return "";
+  const answering = learners.filter(({ isConnected }) => isConnected).length;
+  return ` and ${answering} of ${learners.length} learners`;
 }
 
 /** Describes broken links: "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */

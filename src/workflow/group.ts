@@ -342,10 +342,12 @@ export class WorkflowGroup {
           resolve(result?.type === "member" ? result : null);
         },
       };
-      // Older members would not store labels. Each node publishes its own once all are upgraded.
-      const omitsLabels =
+      // Older members would not store these options. Each node publishes its own once all are upgraded.
+      const omitsOptions =
         command.type === "MemberJoin" && this.#proposals.knownLevel < LABELS_LEVEL;
-      const encoded = encodeCommand(omitsLabels ? { ...command, labels: undefined } : command);
+      const encoded = encodeCommand(
+        omitsOptions ? { ...command, labels: undefined, votersMax: undefined } : command,
+      );
       this.#proposals.propose({ command: encoded, term, source: "engine", owner });
     });
   }

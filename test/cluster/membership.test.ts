@@ -20,6 +20,7 @@ type Asked = ConfChange["changes"] | { readonly successor: number };
 interface Situation {
   /** Replicas that the state names. */
   readonly members: readonly number[];
+  readonly votersMax?: number;
   readonly confState: Partial<ConfState>;
   readonly status?: Partial<Status>;
   /** Entries that are committed per ms, and by how long replica 3 is behind. The leader then checks for 3 s. */
@@ -73,7 +74,10 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
     group: {
       leads: true,
       members: () => ({
-        members: situation.members.map(memberOf),
+        members: situation.members.map((id) => ({
+          ...memberOf(id),
+          votersMax: situation.votersMax,
+        })),
         lastReplicaId: 9,
         removed: [],
       }),
@@ -234,6 +238,35 @@ describe("a replica that the state does not list as a member", () => {
     expect(await askedIn({ ...situation, progress })).toEqual([{ successor: 3 }]);
     const nobody = { 2: { recentlyActive: false }, 3: { recentlyActive: false } };
     expect(await askedIn({ ...situation, progress: nobody })).toEqual([]);
+  });
+});
+
+describe("with votersMax", () => {
+  const FIVE = { votersMax: 3, members: [1, 2, 3, 4, 5], confState: { voters: [1, 2, 3, 4, 5] } };
+  const DEAD = { recentlyActive: false, wasActive: false };
+  const LATE = { recentlyActive: false };
+
+  test.each<{ when: string; change: Partial<Situation>; demoted: readonly number[] }>([
+    { when: "all are alike: the newest", change: {}, demoted: [5] },
+    { when: "one is dead", change: { progress: { 2: DEAD } }, demoted: [2] },
+    { when: "one is behind", change: { progress: { 3: { match: 900 } } }, demoted: [3] },
+    {
+      when: "too few have responded",
+      change: { progress: { 2: DEAD, 3: LATE, 4: LATE } },
+      demoted: [],
+    },
+    { when: "a change is pending", change: { status: { pendingConfIndex: 1001 } }, demoted: [] },
+  ])("the surplus voter that is demoted when $when: $demoted", async ({ change, demoted }) => {
+    const asked = demoted.map((peerId) => [{ type: "addLearner", peerId }]);
+    expect(await askedIn({ ...FIVE, ...change })).toEqual(asked);
+  });
+
+  test("a removed voter waits for a learner that is late in this round, unless enough voters stay", async () => {
+    const situation = { votersMax: 3, members: [1, 2, 5], progress: { 5: LATE } };
+    const confState = { voters: [1, 2, 3], learners: [5] };
+    expect(await askedIn({ ...situation, confState })).toEqual([]);
+    const enough = { members: [1, 2, 4, 5], confState: { voters: [1, 2, 3, 4], learners: [5] } };
+    expect(await askedIn({ ...situation, ...enough })).toEqual([[{ type: "remove", peerId: 3 }]]);
   });
 });
 

@@ -41,8 +41,11 @@ export function openForTest(plan, { workflows, wrong }) {
     workflows,
     logger,
     listen: { port: 0, advertise: address },
-    cluster: initialNodes === null ? { join } : { initialNodes },
     ...plan.options,
+    cluster: {
+      ...(initialNodes === null ? { join } : { initialNodes }),
+      ...Object(plan.options["cluster"]),
+    },
   };
   return trailingEntries === null ? openAsUsersDo(options) : openTrimmed(options, trailingEntries);
 }

@@ -168,16 +168,18 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /**
-   * Waits until the given nodes live, vote, see each other, agree who leads, and have applied what is committed. Gives back who leads.
+   * Waits until the given nodes live, vote (unless `votersMax` members do), see each other, agree who leads, and have applied what is committed. Gives back who leads.
    *
    * @throws {Error} when that takes longer than three minutes.
    */
   async whole(nodeIds: readonly string[] = this.#nodeIds): Promise<string> {
     const leader = await this.#until(nodeIds, (infos) => {
       const [first] = infos;
-      const isWhole = infos.every(({ members, leaderNodeId, term }) => {
+      const isWhole = infos.every(({ members, leaderNodeId, term, votersMax }) => {
+        const isFull = members.filter(({ role }) => role === "voter").length === votersMax;
         const connected = members.filter(
-          ({ role, isConnected }) => role === "voter" && isConnected,
+          ({ role, isConnected }) =>
+            (role === "voter" || (isFull && role === "learner")) && isConnected,
         );
         const sees = nodeIds.every((id) => connected.some(({ nodeId }) => nodeId === id));
         return sees && term === first?.term && leaderNodeId === first.leaderNodeId;

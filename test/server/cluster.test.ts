@@ -1,9 +1,10 @@
 // Goal: administrators change the cluster over HTTP, and the audit log records who did. Method: two real nodes with a server, and the log
 // lines of a process with the default logger.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
+import { loadConfig } from "raftwork/config";
 import { serve } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
 import { checkOptions } from "../../src/runtime/options.ts";
@@ -90,4 +91,53 @@ test("audit lines are written at every level except silent, and to a custom logg
   expect(isWritten({})).toBe("info");
   expect(isWritten({ logLevel: "silent" })).toBe("as all else");
   expect(isWritten({ logger: recordingLogger([], {}) })).toBe("as all else");
+});
+
+slowTest("a learner under a configured votersMax is ready, and takes over on request", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "raftwork-learner-"));
+  const nodes: WorkflowRuntime[] = [];
+  onTestFinished(async () => {
+    await Promise.all(nodes.map((node) => node.close()));
+    rmSync(directory, { recursive: true, force: true });
+  });
+  const file = join(directory, "raftwork.yaml");
+  writeFileSync(file, "listen.port: 0\ncluster: { replaceVoterAfter: 10 min }");
+  const members = () => nodes[0]?.cluster.info().members ?? [];
+  for (const nodeId of ["amber", "birch", "cedar", "elm"]) {
+    const environment = {
+      RAFTWORK_CONFIG: file,
+      RAFTWORK_CLUSTER_VOTERS_MAX: "3",
+      ...(nodes.length > 0 && { RAFTWORK_CLUSTER_JOIN: members()[0]?.address ?? "" }),
+    };
+    const options = await loadConfig({ environment });
+    expect(options.cluster).toMatchObject({ votersMax: 3, replaceVoterAfter: "600000ms" });
+    const own = { nodeId, dataDir: join(directory, nodeId), logger: recordingLogger([], {}) };
+    nodes.push(await WorkflowRuntime.open({ ...options, ...own }));
+    await expect
+      .poll(() => members()[nodes.length - 1]?.role, EVENTUALLY)
+      .toBe(nodeId === "elm" ? "learner" : "voter");
+  }
+  const { url } = await serve(nodes[3] as WorkflowRuntime, { port: 0 });
+  await expect.poll(async () => (await got(`${url}ready`)).status, EVENTUALLY).toBe(200);
+  await expect
+    .poll(async () => (await got(`${url}api/v1/cluster`)).body, EVENTUALLY)
+    .toMatchObject({
+      votersMax: 3,
+      standing: expect.stringContaining(
+        "3 of 3 voters and 1 of 1 learners are reachable",
+      ) as string,
+    });
+  // A stalled machine may refuse a transfer.
+  const transfer = async (): Promise<unknown> => {
+    const request = {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: '{"to":"elm"}',
+    };
+    return (await got(`${url}api/v1/cluster/transfer`, request)).body;
+  };
+  await expect.poll(transfer, EVENTUALLY).toEqual({ leaderNodeId: "elm" });
+  await expect
+    .poll(() => members().filter(({ role }) => role === "learner"), EVENTUALLY)
+    .toHaveLength(1);
 });

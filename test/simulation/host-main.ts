@@ -1,5 +1,5 @@
 /**
- * `npm run sim:host -- [--seeds N] [--seconds S] [--from N] [--seed N] [--without crash,wipe] [--lines 60] [--logs]`
+ * `npm run sim:host -- [--seeds N] [--seconds S] [--from N] [--seed N] [--without crash,wipe] [--learners] [--lines 60] [--logs]`
  *
  * Runs seeds of the host simulation up to the seed or time limit. At the first failure it prints how to reproduce it and exits with code
  * 1.
@@ -15,6 +15,7 @@ const { values } = parseArgs({
     from: { type: "string", default: "1" },
     seconds: { type: "string" },
     without: { type: "string" },
+    learners: { type: "boolean", default: false },
     lines: { type: "string", default: "60" },
     logs: { type: "boolean", default: false },
   },
@@ -50,7 +51,10 @@ const totals = {
   terms: 0,
 };
 for (let seed = from; seed < from + count && performance.now() < until; seed += 1) {
-  const result = await runHostSeed({ seed, without, isVerbose: values.logs }, Number(values.lines));
+  const result = await runHostSeed(
+    { seed, without, hasLearners: values.learners, isVerbose: values.logs },
+    Number(values.lines),
+  );
   if (!result.isGood) {
     console.error(result.report);
     process.exitCode = 1;

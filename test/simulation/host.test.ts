@@ -24,6 +24,11 @@ describe("clusters of whole nodes", () => {
     },
   );
 
+  test.each(some([1, 2, 3, 4], 1))("keep them with learners (SEED=%d)", async (seed) => {
+    const result = await runHostSeed({ seed, hasLearners: true });
+    expect(result.isGood ? "" : result.report).toBe("");
+  });
+
   test("a seed is deterministic", async () => {
     const [one, other] = [await runHostSeed({ seed: 12 }), await runHostSeed({ seed: 12 })];
     expect(one).toMatchObject({ isGood: true });

@@ -27,6 +27,8 @@ export interface TestNodeOptions {
   readonly policy?: MembershipPolicy;
   /** Number of nodes that discover each other and bootstrap the cluster; `initialNodes` are then not listed. */
   readonly bootstrapExpect?: number;
+  readonly votersMax?: number | undefined;
+  readonly replaceVoterAfterMs?: number | undefined;
   /** The source from which a node discovers others. */
   readonly candidates?: CandidateSource;
   readonly workflows?: readonly AnyWorkflow[];
@@ -74,13 +76,14 @@ export class NodeCluster extends MemoryNodes {
     this.scheduler = scheduler;
   }
 
-  /** Opens all nodes and waits until each knows that all of them vote. */
+  /** Opens all nodes and waits until each knows that all of them vote, or as many as `votersMax`. */
   static async open(options: NodeClusterOptions): Promise<NodeCluster> {
     const cluster = new NodeCluster(options);
     await cluster.wait(Promise.all(options.nodes.map((nodeId) => cluster.start(nodeId))));
     const { length } = options.nodes;
+    const voters = Math.min(length, options.votersMax ?? length);
     await cluster.until(() =>
-      options.nodes.every((nodeId) => cluster.voters(nodeId).length === length),
+      options.nodes.every((nodeId) => cluster.voters(nodeId).length === voters),
     );
     return cluster;
   }
@@ -132,6 +135,8 @@ export class NodeCluster extends MemoryNodes {
           join: (options.join ?? []).map(addressOf),
           policy: options.policy ?? "open",
           bootstrapExpect: options.bootstrapExpect,
+          votersMax: options.votersMax,
+          replaceVoterAfterMs: options.replaceVoterAfterMs,
         },
         candidates: options.candidates,
       },

@@ -18,7 +18,7 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
   };
   return (
     <div class="actions">
-      {!isLeader && isConnected && role === "voter" && (
+      {!isLeader && isConnected && role !== "joining" && (
         <button type="button" aria-label={`Make leader: ${nodeId}`} onClick={openDialog("lead")}>
           Make leader
         </button>

@@ -18,6 +18,7 @@ import {
 import type { Compression } from "../../transport/options.ts";
 import { checkTlsOptions, type TlsOptions } from "../../transport/tls.ts";
 import type { Wire } from "../../transport/wire.ts";
+import { type Duration, parseDuration } from "../../util/duration.ts";
 
 /** The address on which this node listens for other nodes. */
 export interface NodeListenOptions {
@@ -69,6 +70,18 @@ export interface NodeClusterOptions {
    * @defaultValue "open"
    */
   policy?: "open" | "restricted" | "strict" | undefined;
+  /**
+   * Maximum number of members that vote: 3, 5 or 7. The others are learners, which take calls and run steps, but do not count towards a
+   * majority. The highest value that any member sets is in force.
+   * @defaultValue none: all members vote, unless another member sets it
+   */
+  votersMax?: 3 | 5 | 7 | undefined;
+  /**
+   * Time after which a learner replaces a voter that the leader cannot reach, while `votersMax` is in force. At least 1 s. The leader's value
+   * applies.
+   * @defaultValue "5m"
+   */
+  replaceVoterAfter?: Duration | undefined;
   /** Files for TLS between the nodes; mutual TLS by default. @defaultValue plain text */
   tls?: TlsOptions | undefined;
   /** Compression of what this node sends to other nodes. Nodes need not agree on it. @defaultValue "none" */
@@ -131,6 +144,7 @@ export function checkCluster(given: {
   return {
     options: {
       ...members,
+      ...checkVoters(given.cluster),
       listen: { host, port: Number(port) },
       advertise: advertised,
       ...(followsInterface ? { followsInterface } : {}),
@@ -139,6 +153,21 @@ export function checkCluster(given: {
     compression: oneOf("cluster.compression", given.cluster?.compression, ["none", "gzip"]),
     openWire,
   };
+}
+
+function checkVoters(
+  cluster: NodeClusterOptions | undefined,
+): Pick<ClusterOptions, "votersMax" | "replaceVoterAfterMs"> {
+  const { votersMax, replaceVoterAfter } = cluster ?? {};
+  if (votersMax !== undefined && ![3, 5, 7].includes(votersMax)) {
+    refuse("cluster.votersMax", "3, 5 or 7", votersMax);
+  }
+  const limit = votersMax === undefined ? {} : { votersMax };
+  if (replaceVoterAfter === undefined) return limit;
+  const field = "cluster.replaceVoterAfter";
+  const replaceVoterAfterMs = parseDuration(replaceVoterAfter, field);
+  if (replaceVoterAfterMs < 1000) refuse(field, "at least 1 s", replaceVoterAfter);
+  return { ...limit, replaceVoterAfterMs };
 }
 
 function checkOpenWire(cluster: NodeClusterOptions | undefined): OpenWire | undefined {
@@ -194,6 +223,8 @@ function checkMembers(
       "discovery",
       "bootstrapExpect",
       "policy",
+      "votersMax",
+      "replaceVoterAfter",
       "tls",
       "compression",
       "transport",

@@ -419,6 +419,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   fc.record<MemberJoin>(
     {
       labels: fc.array(ref.workflowId, { minLength: 1, maxLength: 3 }),
+      votersMax: fc.constantFrom(3, 5, 7),
       type: fc.constant("MemberJoin" as const),
       nodeId: ref.workflowId,
       incarnation: anyNumber,

@@ -197,6 +197,18 @@ describe("cluster options", () => {
     expect(() => checkCluster(options as never)).toThrow(field);
   });
 
+  test("votersMax is 3, 5 or 7, and replaceVoterAfter at least a second", () => {
+    const open = (cluster: object) => checkCluster({ nodeId: "a", listen, cluster })?.options;
+    const found = open({ votersMax: 5, replaceVoterAfter: "2m" });
+    expect(found).toMatchObject({ votersMax: 5, replaceVoterAfterMs: 120_000 });
+    for (const votersMax of [0, 1, 4, 9, "3", null]) {
+      expect(() => open({ votersMax })).toThrow(/cluster.votersMax.*3, 5 or 7/);
+    }
+    for (const replaceVoterAfter of [999, -1, "soon"]) {
+      expect(() => open({ replaceVoterAfter })).toThrow("cluster.replaceVoterAfter");
+    }
+  });
+
   test("bootstrapExpect needs discovery, and excludes other ways to bootstrap", () => {
     const discovery = { type: "mdns", cluster: "shop" } as const;
     const open = (cluster: object) => checkCluster({ nodeId: "a", listen, cluster })?.options;

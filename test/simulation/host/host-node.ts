@@ -320,6 +320,7 @@ export class HostNode {
           // Who is told whom to join never founds.
           join: this.isFounder ? [] : seeds().filter((address) => address !== this.address),
           policy: "open",
+          ...world.plan.voters,
         },
       },
     });

@@ -56,6 +56,8 @@ export interface HostPlan {
   readonly nodes: number;
   /** Nodes that may join later. */
   readonly spares: number;
+  /** Options of all nodes; empty if all of them vote. */
+  readonly voters: { readonly votersMax?: number; readonly replaceVoterAfterMs?: number };
   /** How long the part with faults takes, in virtual ms. */
   readonly faultyMs: number;
   /** Virtual ms between two faults of a class, on average. */
@@ -94,6 +96,8 @@ export interface PlanOptions {
   readonly seed: number;
   /** Classes of faults to leave out, whatever the seed says. */
   readonly without?: readonly Fault[] | undefined;
+  /** Adds three nodes, limits the voters to three, and replaces unreachable ones soon. @defaultValue false */
+  readonly hasLearners?: boolean | undefined;
 }
 
 const CALM_RATIO = 0.08;
@@ -102,7 +106,7 @@ const FAULT_RATIO = 0.4;
 const PRODUCT_RATIO = 0.3;
 
 /** The plan of a seed. */
-export function planOf({ seed, without = [] }: PlanOptions): HostPlan {
+export function planOf({ seed, without = [], hasLearners = false }: PlanOptions): HostPlan {
   const dice = diceFor(seed, "plan");
   const faults = drawFaults(dice, without);
   const isProduct = dice.chance(PRODUCT_RATIO);
@@ -110,7 +114,10 @@ export function planOf({ seed, without = [] }: PlanOptions): HostPlan {
   return {
     seed,
     faults,
-    nodes: dice.pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]),
+    nodes: dice.pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]) + (hasLearners ? 3 : 0),
+    voters: hasLearners
+      ? { votersMax: 3, replaceVoterAfterMs: diceFor(seed, "voters").pick([50, 200, 1000]) }
+      : {},
     spares: dice.between(1, 2),
     faultyMs: dice.pick([600, 1200, 2500]),
     faultMeanMs: dice.pick([80, 250, 600]),

@@ -31,7 +31,7 @@ export async function runHostSeed(
       `plan: ${describePlan(plan)}`,
       "the last events:",
       ...world.trace.tail(lines).map((line) => `  ${line}`),
-      `repeat with: npm run sim:host -- --seed ${plan.seed}${without}`,
+      `repeat with: npm run sim:host -- --seed ${plan.seed}${without}${options.hasLearners ? " --learners" : ""}`,
     ].join("\n");
     return { isGood: false, rule: ruleOf(error), report };
   }

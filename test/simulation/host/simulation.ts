@@ -136,13 +136,14 @@ export class HostSimulation {
   }
 
   #isTogether(): boolean {
-    const { oracle } = this.world;
+    const { oracle, plan } = this.world;
     const { members } = oracle.members();
     return this.#cluster.wanted.every(({ life, nodeId, runtime }) => {
       const own = members.find((member) => member.nodeId === nodeId);
-      const voters = life?.replica?.status()?.confState.voters ?? [];
-      const isVoter = own !== undefined && voters.includes(own.replicaId);
-      return runtime !== null && isVoter && life?.check?.applied === oracle.lastIndex;
+      const { voters = [], learners = [] } = life?.replica?.status()?.confState ?? {};
+      const settled = voters.length === plan.voters.votersMax ? [...voters, ...learners] : voters;
+      const hasRole = own !== undefined && settled.includes(own.replicaId);
+      return runtime !== null && hasRole && life?.check?.applied === oracle.lastIndex;
     });
   }
 
