@@ -104,6 +104,7 @@ function inWords(option: string, type: string): string {
   const word = WORDS[type];
   if (word !== undefined) return word;
   if (type.startsWith('"')) return type.replaceAll(" | ", ", ").replace(/"[^"]*"/g, "`$&`");
+  if (/^\d/.test(type)) return type.replaceAll(" | ", ", ");
   if (type.includes("=>")) return "function";
   if (type !== "number") throw new Error(`${option}: ${type} has no words in WORDS`);
   if (/bytes/i.test(option)) return "bytes";
