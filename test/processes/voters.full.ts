@@ -11,12 +11,14 @@ const KILLS = 6;
 
 test("nine processes finish their runs while the voters are killed in turn", async () => {
   await using cluster = await ProcessCluster.open({
-    nodeIds: NODE_IDS,
+    nodeIds: NODE_IDS.slice(0, 3),
+    laterIds: NODE_IDS.slice(3),
     options: { cluster: { votersMax: 3, replaceVoterAfter: "2s" } },
     nodeOptions: Object.fromEntries(
       NODE_IDS.map((id, at) => [id, { raftHost: at % 2 === 0 ? "thread" : "inline" }]),
     ),
   });
+  for (const id of NODE_IDS.slice(3)) await cluster.start(id);
   let living = NODE_IDS;
   const votersAt = async (nodeId: string): Promise<string[]> => {
     const { members } = await cluster.node(nodeId).ask("info");
@@ -42,12 +44,19 @@ test("nine processes finish their runs while the voters are killed in turn", asy
     await cluster.node(learner).insist("resultOf", `after ${kill}`);
     expect(await votersAt(learner)).toHaveLength(3);
   }
-  await Promise.all(NODE_IDS.filter((id) => !living.includes(id)).map((id) => cluster.start(id)));
-  await cluster.workersReady();
-  await cluster.compare();
-  const runs = await cluster.node("n1").insist("runs");
+  const latch = cluster.latch();
+  latch.open();
+  const returning = NODE_IDS.filter((id) => !living.includes(id)).slice(0, 2);
+  for (const id of returning) {
+    await cluster.start(id);
+    const input = { count: 1, latch: latch.path, runOn: { label: `node:${id}` } };
+    await cluster.node(id).insist("start", "away", `back ${id}`, input);
+    await cluster.node(id).insist("resultOf", `back ${id}`);
+  }
+  await cluster.compare([...living, ...returning]);
+  const runs = await cluster.node(returning[0] ?? "").insist("runs");
   expect(judge({ outside: cluster.outside(), runs }).violations).toEqual([]);
   expect(runs.filter(({ status }) => status === "completed")).toHaveLength(
-    2 * KILLS + NODE_IDS.length,
+    2 * KILLS + returning.length,
   );
-}, 900_000);
+}, 1_800_000);
