@@ -62,4 +62,4 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.peer }} is far behind the leader, or down"
-          description: The cluster tolerates one failure fewer. Check that node's process, disk and network.
+          description: With the embedded log, the cluster tolerates one failure fewer. Check that node's process, disk and network.

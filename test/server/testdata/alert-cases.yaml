@@ -118,7 +118,7 @@ tests:
           - exp_labels: { job: shop, peer: birch, severity: warning }
             exp_annotations:
               summary: "birch is far behind the leader, or down"
-              description: The cluster tolerates one failure fewer. Check that node's process, disk and network.
+              description: With the embedded log, the cluster tolerates one failure fewer. Check that node's process, disk and network.
 
   - name: a follower that is down, as the leader sees it
     interval: 1m
@@ -140,4 +140,4 @@ tests:
           - exp_labels: { job: shop, peer: cedar, severity: warning }
             exp_annotations:
               summary: "cedar is far behind the leader, or down"
-              description: The cluster tolerates one failure fewer. Check that node's process, disk and network.
+              description: With the embedded log, the cluster tolerates one failure fewer. Check that node's process, disk and network.
