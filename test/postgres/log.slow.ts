@@ -146,8 +146,13 @@ describe("a cluster", () => {
 
   test("a second process with the id of a running node is refused", async () => {
     const url = await server.createDatabase();
-    await open(url, "a");
-    await query(url, "update raftwork.node set seen = now() + interval '1 hour'");
+    await (await open(url)).close();
+    // The row of a node whose heartbeat is never late.
+    const row = "('a', gen_random_uuid(), '', 3, '{}', now() + interval '1 hour')";
+    await query(
+      url,
+      `insert into raftwork.node (name, boot, address, level, labels, seen) values ${row}`,
+    );
     await expect(open(url, "a", SHORT)).rejects.toThrow("a running node has this id");
   });
 
@@ -313,12 +318,12 @@ describe("faults of the database", () => {
     const cached = { dataDir: mkdtempSync(join(root, "cache-")) };
     const nodes = [await open(url, "a", cached), await open(url, "b")];
     for (const node of nodes) await node.runWorkflow(tour, { labels: ["a"] });
+    // A backup saves the state, so that the directory has the entries that are lost.
+    await nodes[0].backup(`${cached.dataDir}.rwb`);
     const errors = Promise.all(nodes.map(fatalOf));
-    // The notification saves the wait for the next heartbeat.
-    await query(
-      url,
-      `${statement}; select pg_notify('raftwork_' || id, 'nodes') from raftwork.cluster`,
-    );
+    // As in a failover, no append is in flight. The notification saves the wait for the next heartbeat.
+    const notify = "select pg_notify('raftwork_' || id, 'nodes') from raftwork.cluster";
+    await query(url, `lock raftwork.log; ${statement}; ${notify}`);
     for (const error of await errors) {
       expect(error).toMatchObject({ code: "ERR_DATABASE_LOST_COMMITS" });
       expect(error.message).toMatch(/has lost commits: this node .* Stop all nodes/);
