@@ -35,12 +35,22 @@ export class FlushBatches {
   readonly #options: FlushBatchesOptions;
   /** Undefined until the first large flush. */
   #contention: Contention | null | undefined;
-  #isSingleBatch = false;
+  #isContended = false;
   #earlyThreshold = EARLY_COMMANDS_MIN;
   #flushed = 0;
 
   constructor(options: FlushBatchesOptions) {
     this.#options = options;
+  }
+
+  /** Whether threads wait for processors, as measured at the last large flush. */
+  get isContended(): boolean {
+    return this.#isContended;
+  }
+
+  /** Whether threads wait for processors and the last flush was large. */
+  get isBusy(): boolean {
+    return this.#isContended && this.#flushed >= EARLY_COMMANDS_MIN;
   }
 
   /** Whether `waiting` commands are enough to start a flush before the current event loop turn ends. */
@@ -76,7 +86,7 @@ export class FlushBatches {
 
   #thresholdFor(commands: number): number {
     const early = earlyCommands(commands);
-    return this.#isSingleBatch && early > 1 ? Infinity : early;
+    return this.#isContended && early > 1 ? Infinity : early;
   }
 
   #measureContention(): void {
@@ -85,6 +95,6 @@ export class FlushBatches {
       this.#contention = runQueue && new Contention(runQueue);
     }
     const waitedShare = this.#contention?.sample(this.#options.now()) ?? null;
-    if (waitedShare !== null) this.#isSingleBatch = waitedShare > WAITED_SHARE_MAX;
+    if (waitedShare !== null) this.#isContended = waitedShare > WAITED_SHARE_MAX;
   }
 }

@@ -110,7 +110,11 @@ export class LogHost implements ReplicaHost<Replica> {
     this.#store = options.store;
     this.#scheduler = options.scheduler ?? systemScheduler;
     this.#logger = options.logger ?? silentLogger;
-    this.#outgoing = new OutgoingMessages({ ...options, scheduler: this.#scheduler });
+    this.#outgoing = new OutgoingMessages({
+      ...options,
+      scheduler: this.#scheduler,
+      isBusy: () => this.#flushBatches.isBusy,
+    });
     this.#flushBatches = new FlushBatches({
       now: () => this.#scheduler.now(),
       openRunQueue: options.openRunQueue,
@@ -159,6 +163,11 @@ export class LogHost implements ReplicaHost<Replica> {
         });
       },
     });
+  }
+
+  /** Whether threads wait for processors, so that many commands should go in one batch. */
+  get isContended(): boolean {
+    return this.#flushBatches.isContended;
   }
 
   /** The log of a group. @throws {InvariantError} when the store has no such group. */

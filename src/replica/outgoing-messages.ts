@@ -5,16 +5,20 @@
  * alone waits briefly, because the commit usually leads to a new entry, which carries the commit index too.
  *
  * Invariants: order per peer is kept. Only messages that the network may lose are dropped, and only if a sent one carries the same
- * information. None waits longer than {@link HOLD_MS} while the process can run.
+ * information. None waits longer than {@link BUSY_HOLD_MS} while the process can run.
  */
 import type { Message } from "../raft/types.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 /** How long a commit notification waits for entries that could carry it, in ms. */
 const HOLD_MS = 1;
+/** The same under load, when the next entries take longer to compute. A separate notification would double the messages of a commit. */
+const BUSY_HOLD_MS = 10;
 
 export interface OutgoingMessagesOptions {
   readonly scheduler: Scheduler;
+  /** Returns true while the node has many commands and too few processors. @defaultValue never */
+  readonly isBusy?: (() => boolean) | undefined;
   /** Undefined if there are no peers. */
   readonly send?: ((group: number, messages: readonly Message[]) => void) | undefined;
   /** Pushes the sent messages to the network now. */
@@ -54,7 +58,7 @@ export class OutgoingMessages {
   }
 
   #send(isHeld: (message: Message) => boolean): void {
-    const { send, flushSent, scheduler } = this.#options;
+    const { send, flushSent, scheduler, isBusy } = this.#options;
     const waiting = this.#waiting;
     this.#waiting = new Map();
     let hasSent = false;
@@ -63,10 +67,11 @@ export class OutgoingMessages {
       const held = needed.every(isHeld) ? [...needed] : [];
       if (held.length > 0) {
         this.#waiting.set(group, held);
+        const holdMs = isBusy?.() === true ? BUSY_HOLD_MS : HOLD_MS;
         this.#timer ??= scheduler.setTimeout(() => {
           this.#timer = null;
           this.#send(() => false);
-        }, HOLD_MS);
+        }, holdMs);
         continue;
       }
       if (needed.length === 0) continue;

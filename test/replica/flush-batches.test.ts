@@ -93,8 +93,10 @@ describe("when threads wait for processors", () => {
   test("a single command still does not wait", () => {
     const machine = new Machine();
     machine.flush(64, { forMs: 200, waitedShare: 0.5 });
+    expect(machine.flushBatches.isBusy).toBe(true);
     machine.flushBatches.flushed(1);
     expect(machine.flushBatches.isEnough(1)).toBe(true);
+    expect(machine.flushBatches.isBusy).toBe(false);
   });
 
   test("there are two batches again when contention ends", () => {

@@ -26,7 +26,7 @@ const answer = (to: number, hostSilent: boolean, context: readonly number[] = []
     hostSilent,
   });
 
-function mailbox(): {
+function mailbox(isBusy = false): {
   outgoing: OutgoingMessages;
   sent: Message[];
   flushes: () => number;
@@ -37,6 +37,7 @@ function mailbox(): {
   let count = 0;
   const outgoing = new OutgoingMessages({
     scheduler: s,
+    isBusy: () => isBusy,
     send: (_group, messages) => sent.push(...messages),
     flushSent: () => {
       count += 1;
@@ -93,6 +94,16 @@ describe("commit notifications", () => {
     await s.run({ untilMs: s.now() + 1 });
     expect(sent).toEqual([news(2, 7), news(3, 7)]);
     expect(flushes()).toBe(1);
+  });
+
+  test("wait for 10 ms on a busy node", async () => {
+    const { outgoing, sent, s } = mailbox(true);
+    outgoing.add(1, [news(2, 7)]);
+    outgoing.leave();
+    await s.run({ untilMs: s.now() + 9 });
+    expect(sent).toEqual([]);
+    await s.run({ untilMs: s.now() + 1 });
+    expect(sent).toEqual([news(2, 7)]);
   });
 
   test("are sent along with any other message to any peer", () => {

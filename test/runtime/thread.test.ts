@@ -18,6 +18,7 @@ import { ThreadLog } from "../../src/runtime/thread/log.ts";
 import { ThreadLogger, writeLine } from "../../src/runtime/thread/logger.ts";
 import {
   type PackedEvents,
+  type PackedProposals,
   packEvents,
   packProposals,
   packSave,
@@ -254,6 +255,9 @@ describe("the log, seen from the main thread", () => {
   /** A log whose sink saves what it is given, and goes on with a proposal for each of its own. */
   async function openLog(): Promise<{
     log: ThreadLog;
+    cells: ThreadCells;
+    /** Sizes of the batches of proposals that the host has received. */
+    batches: () => number[];
     ports: PumpedPorts;
     posted: () => string[];
     turn: () => void;
@@ -264,6 +268,7 @@ describe("the log, seen from the main thread", () => {
     const scheduler = new LoopScheduler();
     const backend = await new MemoryDisk().open();
     onTestFinished(() => backend.close());
+    const cells = new ThreadCells(() => scheduler.now());
     const log = new ThreadLog({
       group: 1,
       opened: {
@@ -273,7 +278,7 @@ describe("the log, seen from the main thread", () => {
         isCluster: false,
       },
       channel: notingMain(ports.main, []),
-      cells: new ThreadCells(() => scheduler.now()),
+      cells,
       reader: backend.keyValue,
       location: backend.location,
       scheduler,
@@ -307,7 +312,13 @@ describe("the log, seen from the main thread", () => {
           : name,
       );
     };
-    return { log, ports, posted, turn: () => scheduler.iterate() };
+    const batches = (): number[] => {
+      ports.pump();
+      return arrived
+        .filter(([name]) => name === "propose")
+        .map(([, body]) => unpackProposals(body as PackedProposals).length);
+    };
+    return { log, cells, batches, ports, posted, turn: () => scheduler.iterate() };
   }
 
   function propose(to: ThreadLog, ticket: number): void {
@@ -346,6 +357,53 @@ describe("the log, seen from the main thread", () => {
     propose(main, 2);
     main.handleEvents(committed(2, [1]));
     expect(posted()).toEqual(["applied 1", "applied 2"]);
+  });
+
+  describe("with two batches of 32 proposals in flight", () => {
+    const tickets = (from: number): number[] => Array.from({ length: 32 }, (_, at) => from + at);
+
+    /** Commits the first batch. Each of its proposals is followed by a new one. */
+    async function commitFirst({ isContended }: { isContended: boolean }) {
+      const opened = await openLog();
+      const { log, cells, turn } = opened;
+      const idle = async (): Promise<void> => {
+        for (let count = 0; count < 3; count += 1) {
+          turn();
+          await Promise.resolve();
+        }
+      };
+      for (const from of [1, 33]) {
+        for (const ticket of tickets(from)) propose(log, ticket);
+        await idle();
+      }
+      cells.isContended = isContended;
+      log.handleEvents(committed(1, tickets(1)));
+      await idle();
+      return { ...opened, idle };
+    }
+
+    test("the next batch is sent at once when processors are free", async () => {
+      const { batches } = await commitFirst({ isContended: false });
+      expect(batches()).toEqual([32, 32, 32]);
+    });
+
+    test("the batches merge when threads wait for processors", async () => {
+      const { log, batches, idle } = await commitFirst({ isContended: true });
+      expect(batches()).toEqual([32, 32]);
+      log.handleEvents(committed(2, tickets(33)));
+      await idle();
+      expect(batches()).toEqual([32, 32, 64]);
+    });
+
+    test.each<LogEvent>([
+      { type: "lostLeadership", term: 1 },
+      { type: "dropped", tickets: tickets(33), reason: "transferring" },
+    ])("held proposals are sent after the event $type", async (event) => {
+      const { log, batches, idle } = await commitFirst({ isContended: true });
+      log.handleEvents(packEvents([event]));
+      await idle();
+      expect(batches()).toEqual([32, 32, 32]);
+    });
   });
 
   test("state is sent at the end of the turn, after the acknowledgement", async () => {

@@ -148,6 +148,10 @@ export class NodeHost implements RaftHost {
     return this.#host.limits;
   }
 
+  get isContended(): boolean {
+    return this.#host.isContended;
+  }
+
   get encryption(): HostEncryption | null {
     return this.#store.encryption;
   }

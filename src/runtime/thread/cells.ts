@@ -1,6 +1,6 @@
 /**
  * ThreadCells is the shared memory that the Raft host's thread and the main thread read without waiting for a message: the log clock, the
- * leader lease, and the main thread's heartbeat.
+ * leader lease, the contention, and the main thread's heartbeat.
  *
  * Invariant: each cell is written atomically by one thread and read by the other.
  */
@@ -10,7 +10,9 @@ const CLOCK = 0;
 const LEASE = 1;
 /** Time of the main thread's last heartbeat on the common clock. Written by the main thread. */
 const ALIVE = 2;
-const CELLS = 3;
+/** 1 while the threads wait for processors. Written by the host's thread. */
+const CONTENDED = 3;
+const CELLS = 4;
 const CELL_BYTES = 8;
 /** Cells hold whole microseconds. */
 const PER_MS = 1000;
@@ -62,6 +64,15 @@ export class ThreadCells {
   /** Remaining time of the leader lease, in ms. */
   get leaseLeftMs(): number {
     return this.#get(LEASE) - this.#now();
+  }
+
+  /** Whether the threads wait for processors; see replica/flush-batches.ts. */
+  get isContended(): boolean {
+    return Atomics.load(this.#cells, CONTENDED) === 1n;
+  }
+
+  set isContended(isContended: boolean) {
+    Atomics.store(this.#cells, CONTENDED, isContended ? 1n : 0n);
   }
 
   /** Records a heartbeat of the main thread. */

@@ -6,6 +6,7 @@ import { failureOf } from "../../model/failure.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
 import { LevelBackend } from "../../storage/level-backend.ts";
 import { invariant } from "../../util/assert.ts";
+import { openRunQueue } from "../../util/contention.ts";
 import { SeededRandom } from "../../util/random.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import { NodeHost } from "../host/node-host.ts";
@@ -75,6 +76,7 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
     },
     releasing: () => Promise.resolve(),
     isGathered: true,
+    openRunQueue,
     onWorked: () => server?.refresh(),
   });
   if (host.encryption !== null) channel.post("keyUsage", host.encryption.usage);

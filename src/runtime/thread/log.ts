@@ -74,6 +74,8 @@ export class ThreadLog implements ReplicatedLog {
   #isSendScheduled = false;
   /** Number of proposals at which a batch is sent before the event loop's turn ends; see replica/flush-batches.ts. */
   #earlyBatchSize = EARLY_COMMANDS_MIN;
+  /** True while there are many proposals and too few processors. Only one batch is in flight then. */
+  #isSingleBatch = false;
   /** Size of each proposal in flight, by ticket. */
   readonly #inFlight = new ChurnMap<number, number>();
   #inFlightBytes = 0;
@@ -114,7 +116,8 @@ export class ThreadLog implements ReplicatedLog {
     this.#unsent.push(proposal);
     if (isAlone) this.#options.poll?.started();
     // Send after the pending microtasks, so that concurrent proposals go in one batch.
-    if (isAlone || this.#unsent.length === this.#earlyBatchSize) queueMicrotask(this.#send);
+    const isEnough = isAlone || this.#unsent.length === this.#earlyBatchSize;
+    if (isEnough && !this.#isSingleBatch) queueMicrotask(this.#send);
     else this.#scheduleSend();
   }
 
@@ -159,10 +162,12 @@ export class ThreadLog implements ReplicatedLog {
   /** Handles events from the host. */
   handleEvents(packed: PackedEvents): void {
     if (this.#isClosed) return;
-    const { channel } = this.#options;
+    const { channel, cells } = this.#options;
     const events = unpackEvents(packed);
     const inFlightCount = this.#inFlight.size;
+    const isHolding = this.#isSingleBatch && this.#unsent.length > 0;
     this.#earlyBatchSize = earlyCommands(inFlightCount);
+    this.#isSingleBatch = inFlightCount >= EARLY_COMMANDS_MIN && cells.isContended;
     for (const event of events) {
       if (event.type === "committed") this.#settle(event.tickets ?? []);
       else if (event.type === "dropped") this.#settle(event.tickets);
@@ -173,6 +178,8 @@ export class ThreadLog implements ReplicatedLog {
     if (this.#isLastSettled) this.#options.poll?.ended();
     this.#deliver(events);
     this.#isLastSettled = false;
+    // Held proposals are sent together with those that follow from these events.
+    if (isHolding) this.#scheduleSend();
     // The sink has stopped reading the previous state.
     const installed = events.findLast(({ type }) => type === "snapshotInstalled");
     if (!this.#isClosed && installed?.type === "snapshotInstalled")
@@ -229,9 +236,11 @@ export class ThreadLog implements ReplicatedLog {
     const { channel } = this.#options;
     const proposals = this.#unsent;
     const dropped = this.#dropped;
-    this.#unsent = [];
     this.#dropped = [];
-    if (proposals.length > 0) {
+    // The batch in flight ends with an event, which schedules the next send.
+    const isHeld = this.#isSingleBatch && this.#inFlight.size > proposals.length;
+    if (proposals.length > 0 && !isHeld) {
+      this.#unsent = [];
       const packed = packProposals(proposals);
       channel.post("propose", packed, [packed.bytes.buffer, packed.numbers.buffer]);
     }

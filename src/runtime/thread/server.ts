@@ -113,13 +113,14 @@ export class ThreadServer implements LogSink {
     if (events.some(({ type }) => type === "leaderKnown")) this.#mirror.now();
   }
 
-  /** Publishes the log clock and the remaining leader lease to the main thread. */
+  /** Publishes the log clock, the remaining leader lease and the contention to the main thread. */
   refresh(): void {
     const { host, group, cells } = this.#options;
     if (this.#isStopped) return;
     const { replica } = host;
     const leaseLeftMs = group.isLeader ? replica.leaseLeftMs : -1;
     cells.notifyMain({ machineTime: replica.machineTimeNow(), leaseLeftMs });
+    cells.isContended = host.isContended;
   }
 
   #makePosts(): Omit<PostHandlers<ToHost>, "candidates"> {
