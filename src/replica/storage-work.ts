@@ -16,8 +16,8 @@ export interface StateWork {
   appliedIndex: number;
   readonly generation: number;
   confState: ConfState;
-  readonly keys: string[];
-  readonly values: (Uint8Array | null)[];
+  keys: readonly string[];
+  values: readonly (Uint8Array | null)[];
 }
 
 /** What one flush writes for one group. */
@@ -155,12 +155,9 @@ export class StorageWork {
     this.#confState = confState;
     const { keys, values } = changes;
     invariant(keys.length === values.length, `${keys.length} keys with ${values.length} values`);
-    for (let at = 0; at < keys.length; at += 1) {
-      const value = values[at] ?? null;
-      state.keys.push(keys[at] ?? "");
-      state.values.push(value);
-      this.#stateBytes += value?.length ?? 0;
-    }
+    state.keys = state.keys.concat(keys);
+    state.values = state.values.concat(values);
+    for (const value of values) this.#stateBytes += value?.length ?? 0;
   }
 
   /** Takes the responses if they depend on no pending entries, term or vote. They may be sent at once if no flush is in flight. */

@@ -74,8 +74,10 @@ const BYTES_PER_UNIT_MAX = 3;
 type Database = Level<string, Uint8Array> & {
   compactRange(start: string, end: string): Promise<void>;
 };
-/** `_write` is the native part of `write`: it leaves the batch open. */
+/** The native parts of a batch's methods. They take strings and bytes without checks or encoding, and `_write` leaves the batch open. */
 type ReusedBatch = ChainedBatch<Database, string, Uint8Array> & {
+  _put(key: string, value: Uint8Array): void;
+  _del(key: string): void;
   _write(options: { readonly sync: true }): Promise<void>;
 };
 type ReadSnapshot = ReturnType<Database["snapshot"]>;
@@ -169,8 +171,8 @@ export class LevelStore implements KeyValueStore {
       const key = keys[row] ?? "";
       const value = values[row] ?? null;
       this.#writtenBytes += key.length + (value?.length ?? 0);
-      if (value === null) batch.del(key);
-      else batch.put(key, seal === undefined ? value : seal(key, value));
+      if (value === null) batch._del(key);
+      else batch._put(key, seal === undefined ? value : seal(key, value));
     }
     await batch._write({ sync: true });
     batch.clear();
