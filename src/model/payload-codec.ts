@@ -93,7 +93,11 @@ interface CheckedPayload {
  * @throws as {@link encodePayload}, and {MalformedBytesError} if the payload cannot be decoded.
  */
 export function encodeChecked(value: unknown, options: PayloadOptions): CheckedPayload {
-  const { format, text, copy } = written(value, options);
+  const plain = plainCopyOf(value, options);
+  if (plain !== NOT_PLAIN) {
+    return { payload: toBytes(FORMAT_PLAIN, JSON.stringify(plain), options), value: plain };
+  }
+  const { format, text, copy } = writtenExactly(value, options);
   const payload = toBytes(format, text, options);
   if (copy !== NOT_PLAIN) return { payload, value: copy };
   return { payload, value: decodePayload(payload, options.field) };
@@ -108,17 +112,22 @@ interface Written {
 }
 
 function written(value: unknown, options: PayloadOptions): Written {
-  if (value === undefined) return { format: FORMAT_RICH, text: UNDEFINED_TEXT, copy: NOT_PLAIN };
   const plain = plainCopyOf(value, options);
+  if (plain === NOT_PLAIN) return writtenExactly(value, options);
   // Serialize the copy, because a getter or proxy could return something different the second time.
-  if (plain !== NOT_PLAIN)
-    return { format: FORMAT_PLAIN, text: JSON.stringify(plain), copy: plain };
+  return { format: FORMAT_PLAIN, text: JSON.stringify(plain), copy: plain };
+}
+
+/** Serializes a value that is not plain JSON at first sight. */
+function writtenExactly(value: unknown, options: PayloadOptions): Written {
+  if (value === undefined) return { format: FORMAT_RICH, text: UNDEFINED_TEXT, copy: NOT_PLAIN };
   const { isRich, copy } = exactCopy(value, options);
   if (isRich) return { format: FORMAT_RICH, text: richTextOf(copy), copy: NOT_PLAIN };
   return { format: FORMAT_PLAIN, text: JSON.stringify(copy), copy };
 }
 
 function plainCopyOf(value: unknown, { limitBytes }: PayloadOptions): unknown {
+  if (value === undefined) return NOT_PLAIN;
   try {
     return plainCopy(value, limitBytes);
   } catch {

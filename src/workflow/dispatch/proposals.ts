@@ -4,6 +4,7 @@
  * The engine's proposals are kept until they are committed or their term ends, and are retried if the log had no capacity. External calls
  * are refused at once instead. No command is proposed unless all members of the group support it.
  */
+import { APPLIED } from "../../machine/batch-changes.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import {
   type CommandLevels,
@@ -47,6 +48,7 @@ export interface ProposalRequest {
 
 /** Delay before retrying when the log had no capacity, in ms. */
 const RETRY_DELAY_MS = 5;
+const COMMITTED: ProposalOutcome = { type: "committed", result: APPLIED };
 const LOST: ProposalOutcome = { type: "lost" };
 /** No proposal has this ticket. */
 const NO_TICKET = 0;
@@ -140,7 +142,7 @@ export class Proposals {
         this.#timed = NO_TICKET;
         this.#times?.commits.add(this.#scheduler.now() - this.#timedSince);
       }
-      request.owner.proposalSettled({ type: "committed", result });
+      request.owner.proposalSettled(result === APPLIED ? COMMITTED : { type: "committed", result });
     }
   }
 

@@ -477,7 +477,7 @@ export class RemoteAttempt implements Assignment {
 
   #createClock(): AttemptClock | null {
     const { work, elapsedMs, scheduler } = this.#options;
-    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work;
+    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work.settings;
     if (timeoutMs === null && totalTimeoutMs === null && heartbeatTimeoutMs === null) return null;
     const longer = (ms: number | null): number | null => (ms === null ? null : ms + GRACE_MS);
     const bounds = {
@@ -494,7 +494,7 @@ export class RemoteAttempt implements Assignment {
   #outOfTime(bound: ClockBound): void {
     const { operation, work } = this.#options;
     const { name: stepName } = operation;
-    const { timeoutMs, heartbeatTimeoutMs } = work;
+    const { timeoutMs, heartbeatTimeoutMs } = work.settings;
     const isTotal = bound === "total";
     const error =
       bound === "heartbeat"

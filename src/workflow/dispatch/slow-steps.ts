@@ -98,5 +98,6 @@ export class SlowSteps {
 
 function isBounded({ operation: { work } }: Task): boolean {
   if (work.type !== "step") return true;
-  return (work.timeoutMs ?? work.totalTimeoutMs ?? work.heartbeatTimeoutMs) !== null;
+  const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work.settings;
+  return (timeoutMs ?? totalTimeoutMs ?? heartbeatTimeoutMs) !== null;
 }

@@ -132,7 +132,7 @@ export class StepAttempt {
 
   #startClock(): void {
     const { work, totalLeftMs: totalMs, scheduler } = this.#options;
-    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs: heartbeatMs } = work;
+    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
     if (timeoutMs === null && totalTimeoutMs === null && heartbeatMs === null) return;
     this.#clock = new AttemptClock(scheduler, { timeoutMs, totalMs, heartbeatMs }, (bound) => {
       this.#outOfTime(bound);
@@ -142,7 +142,7 @@ export class StepAttempt {
   #outOfTime(bound: ClockBound): void {
     if (this.#hasEnded) return;
     const { stepName, work } = this.#options;
-    const { timeoutMs, heartbeatTimeoutMs } = work;
+    const { timeoutMs, heartbeatTimeoutMs } = work.settings;
     if (bound === "total") {
       const error = totalTimeout(stepName, work);
       this.#end({ type: "outOfTime", error });
@@ -184,17 +184,18 @@ export class StepAttempt {
 }
 
 /** Returns the time left of a step's total timeout, in ms; null if it has none. `elapsedMs` is the time since the step was called. */
-export function totalLeftMs({ totalTimeoutMs }: StepWork, elapsedMs: number): number | null {
+export function totalLeftMs({ settings }: StepWork, elapsedMs: number): number | null {
+  const { totalTimeoutMs } = settings;
   return totalTimeoutMs === null ? null : Math.max(0, totalTimeoutMs - elapsedMs);
 }
 
 /** Returns the error for an expired total timeout. */
 export function totalTimeout(
   stepName: string,
-  { totalTimeoutMs }: Pick<StepWork, "totalTimeoutMs">,
+  { settings }: StepWork,
   waitsFor: string | null = null,
 ): StepTimeoutError {
-  const timeoutMs = totalTimeoutMs ?? 0;
+  const timeoutMs = settings.totalTimeoutMs ?? 0;
   return new StepTimeoutError({ stepName, timeoutMs, isTotal: true, waitsFor });
 }
 

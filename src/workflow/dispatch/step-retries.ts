@@ -63,7 +63,7 @@ export class StepRetries {
 
   /** Decides whether and when the step is retried. `isExcused`: the attempt does not count towards `maximumAttempts`. */
   decide(work: StepWork, { run, attempt, error, failure, elapsedMs }: FailedAttempt): StepDecision {
-    const { policy, isAtMostOnce } = work;
+    const { policy, isAtMostOnce } = work.settings;
     // Using the workflow context inside a step is a bug that every attempt would repeat.
     if (isInstance(error, ContextMisuseError)) return { ...MISUSED, isExcused: false };
     const isExcused = !isAtMostOnce && isEngineFailure(failure);

@@ -58,18 +58,23 @@ export function idempotencyKeyOf(runId: Uint8Array, key: string): string {
   return `rw-${Buffer.from(hash("sha256", bytes, "buffer")).toString("base64url")}`;
 }
 
+/** The parts of a context that have been used. */
+class StepParts {
+  controller: AbortController | null = null;
+  abortedBy: { readonly reason: Error } | null = null;
+  idempotencyKey: string | null = null;
+  logger: Logger | null = null;
+  heartbeat: ((details?: unknown) => void) | null = null;
+  lastHeartbeat: { readonly payload: Uint8Array | null } | null = null;
+  stream: (<T>(name: string) => StreamWriter<T>) | null = null;
+}
+
 /** The context of one attempt. Most functions use little of it, so each part is created lazily. */
 export class StepRun implements StepContext {
   readonly attempt: number;
   readonly nodeId: string;
   readonly #options: StepRunOptions;
-  #controller: AbortController | null = null;
-  #abortedBy: { readonly reason: Error } | null = null;
-  #idempotencyKey: string | null = null;
-  #logger: Logger | null = null;
-  #heartbeat: ((details?: unknown) => void) | null = null;
-  #lastHeartbeat: { readonly payload: Uint8Array | null } | null = null;
-  #stream: (<T>(name: string) => StreamWriter<T>) | null = null;
+  #lazyParts: StepParts | null = null;
   /** The streams that the attempt has opened; null if none. */
   streams: StepStreams | null = null;
 
@@ -80,8 +85,8 @@ export class StepRun implements StepContext {
   }
 
   get idempotencyKey(): string {
-    this.#idempotencyKey ??= idempotencyKeyOf(this.#options.run.runId, this.#options.key);
-    return this.#idempotencyKey;
+    this.#parts.idempotencyKey ??= idempotencyKeyOf(this.#options.run.runId, this.#options.key);
+    return this.#parts.idempotencyKey;
   }
 
   get activeRun(): ActiveRun {
@@ -98,24 +103,25 @@ export class StepRun implements StepContext {
   }
 
   get abortSignal(): AbortSignal {
-    if (this.#controller === null) {
-      this.#controller = guardedController((error) => {
+    if (this.#parts.controller === null) {
+      this.#parts.controller = guardedController((error) => {
         this.logger.warn({ err: error }, "an abort listener threw");
       });
-      if (this.#abortedBy !== null) this.#controller.abort(this.#abortedBy.reason);
+      if (this.#parts.abortedBy !== null)
+        this.#parts.controller.abort(this.#parts.abortedBy.reason);
     }
-    return this.#controller.signal;
+    return this.#parts.controller.signal;
   }
 
   get logger(): Logger {
     const { run, key, node } = this.#options;
-    this.#logger ??= node.userLogger.child({
+    this.#parts.logger ??= node.userLogger.child({
       workflowId: run.workflowId,
       runNumber: run.runNumber,
       key,
       attempt: this.attempt,
     });
-    return this.#logger;
+    return this.#parts.logger;
   }
 
   get lastHeartbeat(): unknown {
@@ -125,21 +131,25 @@ export class StepRun implements StepContext {
 
   /** Bound, because steps destructure their context. */
   get heartbeat(): (details?: unknown) => void {
-    this.#heartbeat ??= (details) => {
+    this.#parts.heartbeat ??= (details) => {
       // Read the previous heartbeat before this attempt overwrites it.
       this.#heartbeatBefore();
       this.#options.host.beat(this, details);
     };
-    return this.#heartbeat;
+    return this.#parts.heartbeat;
   }
 
   /** Bound, like `heartbeat`. */
   get stream(): <T>(name: string) => StreamWriter<T> {
-    this.#stream ??= (name) => {
+    this.#parts.stream ??= (name) => {
       this.streams ??= this.#newStreams();
       return this.streams.writer(name);
     };
-    return this.#stream;
+    return this.#parts.stream;
+  }
+
+  get #parts(): StepParts {
+    return (this.#lazyParts ??= new StepParts());
   }
 
   #newStreams(): StepStreams {
@@ -153,21 +163,21 @@ export class StepRun implements StepContext {
       term,
       sink: node.calls.streams(),
     });
-    if (this.#abortedBy !== null) streams.close(this.#abortedBy.reason);
+    if (this.#parts.abortedBy !== null) streams.close(this.#parts.abortedBy.reason);
     return streams;
   }
 
   #heartbeatBefore(): Uint8Array | null {
-    this.#lastHeartbeat ??= { payload: this.#options.host.heartbeatBefore() };
-    return this.#lastHeartbeat.payload;
+    this.#parts.lastHeartbeat ??= { payload: this.#options.host.heartbeatBefore() };
+    return this.#parts.lastHeartbeat.payload;
   }
 
   /** Aborts the attempt; what its function does after that has no effect. */
   abort(reason: Error): void {
-    if (this.#abortedBy !== null) return;
-    this.#abortedBy = { reason };
+    if (this.#parts.abortedBy !== null) return;
+    this.#parts.abortedBy = { reason };
     this.streams?.close(reason);
-    this.#controller?.abort(reason);
+    this.#parts.controller?.abort(reason);
   }
 }
 

@@ -175,7 +175,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   markNotStarted(): void {
     const { slot, operation } = this;
     if (this.#state !== "ready" || this.#newest !== null || this.#mayHaveStarted !== false) return;
-    if (this.#work.isAtMostOnce || this.#isNotedNotStarted) return;
+    if (this.#work.settings.isAtMostOnce || this.#isNotedNotStarted) return;
     if (slot.run.pending(operation.key) !== undefined) return;
     this.#isNotedNotStarted = true;
     this.#hasRows = true;
@@ -296,7 +296,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   #remoteRetry(attempt: number, end: Extract<RemoteAttemptEnd, { readonly type: "retry" }>): void {
     const { failure, delayMs, lastHeartbeat, isExhausted = false } = end;
-    const isExcused = !this.#work.isAtMostOnce && isEngineFailure(failure);
+    const isExcused = !this.#work.settings.isAtMostOnce && isEngineFailure(failure);
     if (lastHeartbeat !== null) this.#beatsOf().keep(lastHeartbeat);
     const retry = { attempt, error: errorOf(failure), failure, delayMs, isExcused };
     if (isExhausted) this.#pause(retry);
@@ -311,7 +311,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   #before(): StepBefore {
     return {
       known: this.slot.run.pending(this.operation.key),
-      isAtMostOnce: this.#work.isAtMostOnce,
+      isAtMostOnce: this.#work.settings.isAtMostOnce,
       mayHaveStarted: this.#mayHaveStarted === true,
       isNotedNotStarted: this.#isNotedNotStarted,
     };
@@ -423,7 +423,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   /** Reads the clock only if the step has a total timeout. */
   #totalLeftMs(): number | null {
-    return this.#work.totalTimeoutMs === null ? null : totalLeftMs(this.#work, this.#elapsedMs());
+    return this.#work.settings.totalTimeoutMs === null
+      ? null
+      : totalLeftMs(this.#work, this.#elapsedMs());
   }
 
   #propose(outcome: Outcome): void {
@@ -520,7 +522,7 @@ class StepBeats {
   /** Records a heartbeat of a local attempt. Returns true if it is written to the log. */
   record(attempt: number, details: unknown, { name, work }: Operation): boolean {
     const { payloadBytesMax: limitBytes, scheduler } = this.#host;
-    const timeoutMs = work.type === "step" ? work.heartbeatTimeoutMs : null;
+    const timeoutMs = work.type === "step" ? work.settings.heartbeatTimeoutMs : null;
     const field = `the heartbeat of step ${JSON.stringify(name)}`;
     this.#heartbeats ??= new Heartbeats();
     const written = this.#heartbeats.record({

@@ -167,7 +167,7 @@ export function lateOutcome(
   const { operation } = task;
   const attempts = startedAttempts(task, host);
   // An at-most-once step that was already started may have run. The workflow must learn that rather than the timeout.
-  const isInterrupted = work.isAtMostOnce && task.attempts === 0 && attempts > 0;
+  const isInterrupted = work.settings.isAtMostOnce && task.attempts === 0 && attempts > 0;
   if (isInterrupted) return interruption(operation, 1);
   const cause = totalTimeout(operation.name, work, placement?.waitsFor);
   return failedOutcome(operation, { attempts, cause });

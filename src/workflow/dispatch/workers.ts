@@ -11,7 +11,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import type { NotStartedReason, StepReports } from "../../model/step-messages.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { RunOn, StepWork } from "../execution/operation.ts";
+import type { RunOn, StepSettings, StepWork } from "../execution/operation.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
 import { attemptId, RemoteWorker, type RemoteWorkerOptions } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -154,11 +154,8 @@ export class Workers {
   }
 
   /** Creates a step's placement. Returns null if it needs none because it can only run here and no limit applies. */
-  placementOf(
-    task: Task,
-    work: Pick<StepWork, "runOn" | "queues" | "priority">,
-  ): StepPlacement | null {
-    const { runOn, queues, priority } = work;
+  placementOf(task: Task, work: StepWork): StepPlacement | null {
+    const { runOn, queues, priority } = work.settings;
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
     // A schedule must keep time while the steps of its runs use all capacity.
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
@@ -454,7 +451,7 @@ export class StepPlacement {
 
   constructor(
     task: Task,
-    { runOn, queues, priority }: Pick<StepWork, "runOn" | "queues" | "priority">,
+    { runOn, queues, priority }: Pick<StepSettings, "runOn" | "queues" | "priority">,
     number: number,
   ) {
     this.task = task;

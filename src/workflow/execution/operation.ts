@@ -31,10 +31,15 @@ import type { Scope } from "./scope.ts";
 /** Where the attempts of a step may run. */
 export type RunOn = "any" | "leader" | "others" | { readonly label: string };
 
-/** A step's function with its placement, timeouts and retry policy. Durations are in ms, null for none. */
+/** A step's function and its settings. */
 export interface StepWork {
   readonly type: "step";
   readonly fn: StepFn<unknown>;
+  readonly settings: StepSettings;
+}
+
+/** Placement, timeouts and retry policy, shared by the steps that have the same options. Durations are in ms, null for none. */
+export interface StepSettings {
   readonly policy: ResolvedRetryPolicy;
   readonly timeoutMs: number | null;
   readonly totalTimeoutMs: number | null;
@@ -164,10 +169,8 @@ export class Operation {
   readonly #reject: (error: unknown) => void;
   #prepared: Prepared | null = null;
   #isSettled = false;
-  #excusedAttempts = 0;
-  #newestFailed = 0;
-  /** Null until counting is restarted. */
-  #restarted: Pick<StepCount, "attemptsBefore" | "since"> | null = null;
+  /** Null until an attempt fails or the run resumes. */
+  #count: (StepCount & { readonly newestFailed: number }) | null = null;
 
   constructor(options: OperationOptions, calledBehind: number) {
     this.key = options.key;
@@ -187,21 +190,20 @@ export class Operation {
 
   /** Starting point for counting attempts and time. */
   get counted(): StepCount {
-    const attemptsBefore = this.#restarted?.attemptsBefore ?? 0;
-    const since = this.#restarted?.since ?? this.calledAt;
-    return { attemptsBefore, since, excusedAttempts: this.#excusedAttempts };
+    return this.#count ?? { attemptsBefore: 0, since: this.calledAt, excusedAttempts: 0 };
   }
 
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
-    this.#newestFailed = attempt;
-    if (isEngineFailure(failure)) this.#excusedAttempts += 1;
+    const { counted } = this;
+    const excusedAttempts = counted.excusedAttempts + (isEngineFailure(failure) ? 1 : 0);
+    this.#count = { ...counted, excusedAttempts, newestFailed: attempt };
   }
 
   /** Restarts the count of attempts and time, because the run resumed at machine time `since`. */
   resetAttempts(since: number): void {
-    this.#restarted = { attemptsBefore: this.#newestFailed, since };
-    this.#excusedAttempts = 0;
+    const newestFailed = this.#count?.newestFailed ?? 0;
+    this.#count = { attemptsBefore: newestFailed, since, excusedAttempts: 0, newestFailed };
   }
 
   /** True once it is resolved, rejected or cancelled. */

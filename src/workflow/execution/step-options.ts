@@ -7,7 +7,7 @@ import { assertWellFormed } from "../../model/names.ts";
 import { setField } from "../../model/payload-walk.ts";
 import { type ResolvedRetryPolicy, resolveRetryPolicy } from "../../model/retry-policy.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/duration.ts";
-import type { RunOn, StepWork } from "./operation.ts";
+import type { RunOn, StepSettings, StepWork } from "./operation.ts";
 
 const KEYS = {
   known: [
@@ -28,8 +28,6 @@ export const STEP_OPTIONS: readonly string[] = KEYS.known;
 const DEFAULT_POLICY: ResolvedRetryPolicy = resolveRetryPolicy(undefined, "retry");
 const ONCE: ResolvedRetryPolicy = resolveRetryPolicy({ maximumAttempts: 1 }, "retry");
 
-type Settings = Omit<StepWork, "type" | "fn">;
-
 const constants = new WeakSet<StepOptions>();
 
 /** Marks options that nobody will change, so that each definition validates them once. */
@@ -42,8 +40,8 @@ export function constantOptions(options: StepOptions): StepOptions {
 export class StepOptionsReader {
   readonly #defaults: StepOptions | undefined;
   /** Cached settings for steps without options, which is most of them. */
-  #defaultSettings: Settings | null = null;
-  readonly #constantSettings = new WeakMap<StepOptions, Settings>();
+  #defaultSettings: StepSettings | null = null;
+  readonly #constantSettings = new WeakMap<StepOptions, StepSettings>();
 
   constructor(defaults: StepOptions | undefined) {
     this.#defaults = defaults;
@@ -60,17 +58,17 @@ export class StepOptionsReader {
     }
     if (options === undefined) {
       this.#defaultSettings ??= settingsOf(this.#defaults ?? {}, "stepDefaults");
-      return workOf(fn, this.#defaultSettings);
+      return { type: "step", fn, settings: this.#defaultSettings };
     }
     const known = this.#constantSettings.get(options);
-    if (known !== undefined) return workOf(fn, known);
+    if (known !== undefined) return { type: "step", fn, settings: known };
     const field = `${call}: options`;
     const given = optionsObject(field, options, KEYS);
     const semantics = given.semantics ?? this.#defaults?.semantics;
     refuseRetry({ semantics, retry: given.retry }, field);
     const settings = settingsOf(withDefaults(given, this.#defaults), field);
     if (constants.has(options)) this.#constantSettings.set(options, settings);
-    return workOf(fn, settings);
+    return { type: "step", fn, settings };
   }
 }
 
@@ -95,7 +93,7 @@ function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   });
 }
 
-function settingsOf(options: StepOptions, field: string): Settings {
+function settingsOf(options: StepOptions, field: string): StepSettings {
   const { retry, timeout, totalTimeout, heartbeatTimeout } = options;
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
@@ -116,22 +114,6 @@ function settingsOf(options: StepOptions, field: string): Settings {
 
 function policyOf(retry: StepOptions["retry"], field: string): ResolvedRetryPolicy {
   return retry === undefined ? DEFAULT_POLICY : resolveRetryPolicy(retry, `${field}.retry`);
-}
-
-/** Copies field by field, because a spread costs more than the rest of a step's call. */
-function workOf(fn: StepFn<unknown>, settings: Settings): StepWork {
-  return {
-    type: "step",
-    fn,
-    policy: settings.policy,
-    timeoutMs: settings.timeoutMs,
-    totalTimeoutMs: settings.totalTimeoutMs,
-    heartbeatTimeoutMs: settings.heartbeatTimeoutMs,
-    isAtMostOnce: settings.isAtMostOnce,
-    runOn: settings.runOn,
-    queues: settings.queues,
-    priority: settings.priority,
-  };
 }
 
 function priorityOf(value: number | undefined, field: string): number {

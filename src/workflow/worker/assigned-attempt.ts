@@ -241,7 +241,7 @@ export class AssignedAttempt implements AttemptHost {
       field: `the heartbeat of step ${JSON.stringify(operation.name)}`,
       limitBytes: payloadBytesMax,
       now: scheduler.now(),
-      timeoutMs: operation.work.heartbeatTimeoutMs,
+      timeoutMs: operation.work.settings.heartbeatTimeoutMs,
     });
     current.beat();
     if (toReport !== null) this.#options.report(this, { type: "heartbeat", details: toReport }, 0);
