@@ -5,7 +5,6 @@
  * directory is released after LevelDB has closed.
  */
 import { existsSync } from "node:fs";
-import { rename, writeFile } from "node:fs/promises";
 import {
   DataDirLockedError,
   DataDirMismatchError,
@@ -14,6 +13,7 @@ import {
   StorageFailedError,
 } from "../errors/index.ts";
 import { InvariantError } from "../util/assert.ts";
+import { rename, writeFile } from "../util/files.ts";
 import { DataDir, type DataDirOptions, DataPaths, LockDeadline } from "./base/data-dir.ts";
 import { bytesOf } from "./base/durable-files.ts";
 import { type JournalDiskOptions, JournalOnDisk } from "./journal/disk.ts";

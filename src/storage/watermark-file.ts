@@ -5,10 +5,10 @@
  * Invariants: the file never names a flush that is not durable. It lags by at most `intervalMs` plus one write. No flush waits for it.
  */
 
-import { type FileHandle, open, rename, writeFile } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import { MalformedBytesError, StorageCorruptedError, StorageFailedError } from "../errors/index.ts";
 import { invariant } from "../util/assert.ts";
+import { type OpenFile, open, rename, writeFile } from "../util/files.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { seal, unseal } from "./base/checksum.ts";
 import type { DataPaths } from "./base/data-dir.ts";
@@ -174,7 +174,7 @@ const CONTENT_AT = 16;
 /** The watermark file of one data directory. One write at a time. */
 export class WatermarkOnDisk implements WatermarkFile {
   readonly #directory: DataPaths;
-  #file: FileHandle | null = null;
+  #file: OpenFile | null = null;
   #written = 0;
 
   /** Does not touch the disk yet. */
@@ -210,7 +210,7 @@ export class WatermarkOnDisk implements WatermarkFile {
   }
 
   /** Creates the file, replacing that of an earlier process. */
-  async #create(first: Uint8Array): Promise<FileHandle> {
+  async #create(first: Uint8Array): Promise<OpenFile> {
     const { path, watermarkPath } = this.#directory;
     const bytes = new Uint8Array(FILE_BYTES);
     bytes.set(first);
@@ -222,9 +222,9 @@ export class WatermarkOnDisk implements WatermarkFile {
 }
 
 /** Writes all bytes, continuing after short writes. The other slot must not be written before this one is complete. */
-async function writeAll(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+async function writeAll(file: OpenFile, bytes: Uint8Array, at: number): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
-    const { bytesWritten } = await file.write(bytes, done, bytes.length - done, at + done);
+    const bytesWritten = await file.write(bytes.subarray(done), at + done);
     if (bytesWritten === 0) throw new Error("no bytes could be written to the file");
     done += bytesWritten;
   }

@@ -5,7 +5,6 @@
  * files stay in use. There is no fallback to plaintext.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFile, stat } from "node:fs/promises";
 import {
   createSecureContext,
   getCiphers,
@@ -14,6 +13,7 @@ import {
 } from "node:tls";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { fileText } from "../util/file-text.ts";
+import { readFile, stat } from "../util/files.ts";
 
 /** TLS settings of a cluster. The same certificate authorities sign the certificates of all nodes. */
 export interface TlsOptions {

@@ -2,6 +2,7 @@
  * Goal: messages between the main thread and the Raft host's thread arrive unchanged. Method: the components in isolation, with a message
  * channel instead of a thread.
  */
+import { readdirSync, readFileSync } from "node:fs";
 import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -216,6 +217,15 @@ describe("the channel", () => {
     near.post("note", "late");
     expect(notes).toEqual([]);
   });
+});
+
+test("the thread's code does not use node:fs/promises, which can abort a process that exits", () => {
+  const built = new URL("../../lib/", import.meta.url);
+  const files = readdirSync(built).filter((name) => /^(entry|thread.*)\.js$/.test(name));
+  expect(files).toContain("entry.js");
+  const isUser = (name: string): boolean =>
+    /\("(node:)?fs\/promises"\)/.test(readFileSync(new URL(name, built), "utf8"));
+  expect(files.filter(isUser)).toEqual([]);
 });
 
 describe("the logger of the thread", () => {

@@ -8,13 +8,13 @@ import fs, {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { JournalOnDisk } from "../../src/storage/journal/disk.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { CRASH_POINTS, MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { OpenFile } from "../../src/util/files.ts";
 import { journalConformance, type OpenJournal, textAt } from "./journal-files.ts";
 import { bytesOf, outcomeOf, seeds, temporaryDirectory, textOf } from "./support.ts";
 import { VirtualScheduler } from "./virtual-scheduler.ts";
@@ -43,21 +43,17 @@ journalConformance("JournalOnDisk", () => {
   return { open: () => openOnDisk(directory) };
 });
 
-/** Until the test ends, writes through file handles fail once they would exceed `bytes` in total. */
-async function fullAfter(bytes: number): Promise<{ readonly written: number }> {
+/** Until the test ends, the writes that fill new files fail once they would exceed `bytes` in total. */
+function fullAfter(bytes: number): { readonly written: number } {
   const room = { written: 0 };
-  const handle = await open(process.execPath, "r");
-  const all = Object.getPrototypeOf(handle) as Pick<FileHandle, "write">;
-  await handle.close();
-  const { write } = all;
-  onTestFinished(() => void (all.write = write));
-  all.write = function replaced(this: FileHandle, ...given: unknown[]) {
-    const [, , length] = given as [Uint8Array, number, number];
-    if (room.written + length > bytes) {
+  const write = Reflect.get(OpenFile.prototype, "write");
+  onTestFinished(() => void (OpenFile.prototype.write = write));
+  OpenFile.prototype.write = function replaced(this: OpenFile, given, position) {
+    if (room.written + given.length > bytes) {
       return Promise.reject(Object.assign(new Error("no room"), { code: "ENOSPC" }));
     }
-    room.written += length;
-    return Reflect.apply(write, this, given) as never;
+    room.written += given.length;
+    return write.call(this, given, position);
   };
   return room;
 }
@@ -251,7 +247,7 @@ describe("on disk", () => {
     const directory = directoryOf();
     await using journal = openOnDisk(directory);
     await journal.create(1, 10);
-    const room = await fullAfter(100_000);
+    const room = fullAfter(100_000);
     await expect(journal.create(2, 500_000)).rejects.toMatchObject({
       code: "ERR_STORAGE_FAILED",
       cause: { code: "ENOSPC" },

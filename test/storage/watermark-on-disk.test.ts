@@ -1,25 +1,20 @@
 // Goal: after a crash during a write, the watermark file holds the new content or the previous one. Method: every torn form of a write.
 import { readFileSync, writeFileSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { DataPaths } from "../../src/storage/base/data-dir.ts";
 import { newestContent, WatermarkOnDisk } from "../../src/storage/watermark-file.ts";
+import { OpenFile } from "../../src/util/files.ts";
 import { bytesOf, temporaryDirectory, textOf } from "./support.ts";
 
 const SLOT_BYTES = 4096;
 
-/** Until the test ends, each write through a file handle writes at most `bytesMax` bytes. */
-async function takingAtMost(bytesMax: number): Promise<{ bytesMax: number }> {
+/** Until the test ends, each write to an open file writes at most `bytesMax` bytes. */
+function takingAtMost(bytesMax: number): { bytesMax: number } {
   const parts = { bytesMax };
-  const handle = await open(process.execPath, "r");
-  const all = Object.getPrototypeOf(handle) as Pick<FileHandle, "write">;
-  await handle.close();
-  const { write } = all;
-  onTestFinished(() => void (all.write = write));
-  all.write = function replaced(this: FileHandle, ...given: unknown[]) {
-    const [bytes, offset, length, at] = given as [Uint8Array, number, number, number];
-    const taken = Math.min(length, parts.bytesMax);
-    return Reflect.apply(write, this, [bytes, offset, taken, at]) as never;
+  const write = Reflect.get(OpenFile.prototype, "write");
+  onTestFinished(() => void (OpenFile.prototype.write = write));
+  OpenFile.prototype.write = function replaced(this: OpenFile, bytes, position) {
+    return write.call(this, bytes.subarray(0, parts.bytesMax), position);
   };
   return parts;
 }
@@ -85,7 +80,7 @@ test("short writes are continued to the end, and a write of zero bytes fails", a
   const directory = new DataPaths(temporaryDirectory());
   const witness = new WatermarkOnDisk(directory);
   await witness.write(bytesOf("one"));
-  const parts = await takingAtMost(1000);
+  const parts = takingAtMost(1000);
   // Beyond a page's first part, or its rest would be zeros as before.
   const long = "two".repeat(1000);
   await witness.write(bytesOf(long));

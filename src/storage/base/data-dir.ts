@@ -6,7 +6,7 @@
  * Invariants: both locks are acquired before LevelDB touches the directory, because even a failed open would release the holder's LevelDB
  * lock. Nothing here opens the file LOCK.
  */
-import { access, constants, mkdir, realpath, rm, stat } from "node:fs/promises";
+import { constants } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -16,6 +16,7 @@ import {
   InvalidArgumentError,
   StorageFailedError,
 } from "../../errors/index.ts";
+import { access, mkdir, realpath, rm, stat } from "../../util/files.ts";
 import { syncDirectory } from "./durable-files.ts";
 
 /** Options for locking a data directory. */

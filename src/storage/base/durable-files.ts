@@ -1,6 +1,6 @@
 /** Helpers for making files and their names durable. */
 import { constants } from "node:fs";
-import { open, readFile } from "node:fs/promises";
+import { open, readFile } from "../../util/files.ts";
 
 /**
  * True on platforms where a write to a file opened with {@link SYNCED_FLAGS} is durable when it completes. On others each write needs a

@@ -9,9 +9,10 @@
  * Invariants: it changes no value, and writes only between the node's own flushes and saves. It stores no progress: after a crash it
  * starts again, and skips the rows that are up to date.
  */
-import { readdir } from "node:fs/promises";
+
 import { join } from "node:path";
 import { StorageCorruptedError } from "../../errors/index.ts";
+import { readdir } from "../../util/files.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { syncDirectory } from "../base/durable-files.ts";
 import { GROUPS_RANGE } from "../base/keys.ts";

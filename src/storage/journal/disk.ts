@@ -8,11 +8,11 @@
  * are durable, however the previous process ended. After a failed write, all later writes fail.
  */
 import { closeSync, fdatasync, fdatasyncSync, openSync, readSync, write, writeSync } from "node:fs";
-import { access, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { RuntimeClosedError, StorageFailedError } from "../../errors/index.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
 import { BusyPoll, type BusyPollOptions } from "../../util/busy-poll.ts";
+import { access, mkdir, open, readdir, rename, rm, stat } from "../../util/files.ts";
 import { SYNCED_FLAGS, syncDirectory, WRITES_ARE_SYNCED } from "../base/durable-files.ts";
 import { decodeNumber, encodeNumber } from "../base/keys.ts";
 import type { JournalFiles } from "../table/key-value-store.ts";
@@ -331,7 +331,7 @@ async function createZeroed(path: string, bytes: number): Promise<void> {
   try {
     for (let done = 0; done < bytes; ) {
       const length = Math.min(zeros.length, bytes - done);
-      done += (await file.write(zeros, 0, length, done)).bytesWritten;
+      done += await file.write(zeros.subarray(0, length), done);
     }
     await file.datasync();
   } catch (error) {

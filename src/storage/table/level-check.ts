@@ -4,8 +4,9 @@
  *
  * Invariant: the check modifies nothing.
  */
-import { type FileHandle, open, readdir, readFile } from "node:fs/promises";
+
 import { join } from "node:path";
+import { type OpenFile, open, readdir, readFile } from "../../util/files.ts";
 import { crc32c, isLost, LevelDamage, maskCrc, scanLevelLog } from "./level-log.ts";
 
 /** Bytes of a sequence number and a count of rows. */
@@ -338,7 +339,7 @@ export async function visitTableRows(
 
 /** Checks that the blocks are contiguous from the first byte to `end`, and verifies their checksums. */
 async function checkBlocks(
-  file: FileHandle,
+  file: OpenFile,
   handles: readonly BlockHandle[],
   end: number,
 ): Promise<void> {
@@ -362,7 +363,7 @@ async function checkBlocks(
 }
 
 async function checkChunk(
-  file: FileHandle,
+  file: OpenFile,
   handles: readonly BlockHandle[],
   range: { readonly start: number; readonly end: number },
 ): Promise<void> {
@@ -379,7 +380,7 @@ function checkBlock(bytes: Uint8Array, at: number, handle: BlockHandle): void {
 }
 
 async function readBlock(
-  file: FileHandle,
+  file: OpenFile,
   handle: BlockHandle,
   fileBytes: number,
 ): Promise<Uint8Array> {
@@ -435,11 +436,11 @@ function handlesOf(block: Uint8Array): BlockHandle[] {
   return handles;
 }
 
-async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
+async function readAt(file: OpenFile, position: number, length: number): Promise<Buffer> {
   const bytes = Buffer.allocUnsafe(length);
   let done = 0;
   while (done < length) {
-    const { bytesRead } = await file.read(bytes, done, length - done, position + done);
+    const bytesRead = await file.read(bytes.subarray(done, length), position + done);
     if (bytesRead === 0) throw new LevelDamage(`it ends at ${position + done}`);
     done += bytesRead;
   }

@@ -7,7 +7,6 @@
  * Caveats: LevelDB's lock is weak, and LevelDB does not report corruption. base/data-dir.ts and level-check.ts make up for that.
  */
 
-import { access, link, mkdir, rm, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ChainedBatch, Level } from "level";
@@ -18,6 +17,7 @@ import {
 } from "../../errors/index.ts";
 import type { KeyRange, ScanOptions, StateRow } from "../../model/state-reader.ts";
 import { invariant } from "../../util/assert.ts";
+import { access, link, mkdir, rm, symlink } from "../../util/files.ts";
 import type { KeyValueSnapshot, KeyValueStore, TableFiles, WriteBatch } from "./key-value-store.ts";
 
 /** Options for opening LevelDB. */

@@ -1,0 +1,79 @@
+/**
+ * The parts of `node:fs/promises` that the Raft host's thread needs, built on the callbacks of `node:fs`.
+ *
+ * Node.js 20 aborts the process if a worker is terminated while it starts an operation of `node:fs/promises`, and `process.exit()`
+ * terminates all workers. The callback functions do not have that fault.
+ */
+import * as fs from "node:fs";
+import { promisify } from "node:util";
+
+/** Rejects unless the path exists and has the permissions. */
+export const access: typeof fs.access.__promisify__ = promisify(fs.access);
+/** Creates a hard link. */
+export const link: typeof fs.link.__promisify__ = promisify(fs.link);
+/** Creates a directory. If recursive, returns the first one that it created. */
+export const mkdir: typeof fs.mkdir.__promisify__ = promisify(fs.mkdir);
+/** Lists a directory. */
+export const readdir: typeof fs.readdir.__promisify__ = promisify(fs.readdir);
+/** Reads a whole file. */
+export const readFile: typeof fs.readFile.__promisify__ = promisify(fs.readFile);
+/** Resolves links. Libraries that patch `fs.realpath` sometimes omit its native form. */
+export const realpath: (path: string) => Promise<string> = promisify(
+  (fs.realpath as Partial<typeof fs.realpath>).native ?? fs.realpath,
+);
+/** Renames a file or directory. */
+export const rename: typeof fs.rename.__promisify__ = promisify(fs.rename);
+/** Removes a file or directory. */
+export const rm: typeof fs.rm.__promisify__ = promisify(fs.rm);
+/** Returns the metadata of a path. */
+export const stat: typeof fs.stat.__promisify__ = promisify(fs.stat);
+/** Creates a symbolic link. */
+export const symlink: typeof fs.symlink.__promisify__ = promisify(fs.symlink);
+/** Writes a whole file. */
+export const writeFile: typeof fs.writeFile.__promisify__ = promisify(fs.writeFile);
+
+/** Opens a file. The caller must close it, once, after all its operations have ended. */
+export async function open(path: string, flags: string | number): Promise<OpenFile> {
+  return new OpenFile(await promisify(fs.open)(path, flags));
+}
+
+/** An open file. Reads and writes return their number of bytes, which may be less than requested. */
+export class OpenFile {
+  readonly #descriptor: number;
+
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor;
+  }
+
+  read(bytes: Uint8Array, position: number): Promise<number> {
+    return countOf((done) => fs.read(this.#descriptor, bytes, 0, bytes.length, position, done));
+  }
+
+  write(bytes: Uint8Array, position: number): Promise<number> {
+    return countOf((done) => fs.write(this.#descriptor, bytes, 0, bytes.length, position, done));
+  }
+
+  stat(): Promise<fs.Stats> {
+    return promisify(fs.fstat)(this.#descriptor);
+  }
+
+  sync(): Promise<void> {
+    return promisify(fs.fsync)(this.#descriptor);
+  }
+
+  datasync(): Promise<void> {
+    return promisify(fs.fdatasync)(this.#descriptor);
+  }
+
+  close(): Promise<void> {
+    return promisify(fs.close)(this.#descriptor);
+  }
+}
+
+function countOf(
+  start: (done: (error: Error | null, count: number) => void) => void,
+): Promise<number> {
+  return new Promise((resolve, reject) => {
+    start((error, count) => (error === null ? resolve(count) : reject(error)));
+  });
+}
