@@ -566,6 +566,8 @@ test(`${kills} processes that are killed leave one row for each step (SEED=${see
     const ended = await promisify(execFile)(process.execPath, args).catch((error) => error);
     expect(ended.signal ?? ended.code, ended.stderr).toBe(commits === 0 ? undefined : "SIGKILL");
     lines.push(...ended.stdout.split("\n").filter(Boolean));
+    // Otherwise the crash-loop guard blocks a run if two processes in a row die while they replay it.
+    await rm(join(dataDir, "LIFE"), { force: true });
   }
   const steps = 3 * runs * (kills + 1);
   const rows = await query(url, "select id, name from orders order by id");
