@@ -8,29 +8,29 @@ import * as fs from "node:fs";
 import { promisify } from "node:util";
 
 /** Rejects unless the path exists and has the permissions. */
-export const access: typeof fs.access.__promisify__ = promisify(fs.access);
+export const access: typeof fs.access.__promisify__ = promised("access");
 /** Creates a hard link. */
-export const link: typeof fs.link.__promisify__ = promisify(fs.link);
+export const link: typeof fs.link.__promisify__ = promised("link");
 /** Creates a directory. If recursive, returns the first one that it created. */
-export const mkdir: typeof fs.mkdir.__promisify__ = promisify(fs.mkdir);
+export const mkdir: typeof fs.mkdir.__promisify__ = promised("mkdir");
 /** Lists a directory. */
-export const readdir: typeof fs.readdir.__promisify__ = promisify(fs.readdir);
+export const readdir: typeof fs.readdir.__promisify__ = promised("readdir");
 /** Reads a whole file. */
-export const readFile: typeof fs.readFile.__promisify__ = promisify(fs.readFile);
+export const readFile: typeof fs.readFile.__promisify__ = promised("readFile");
 /** Resolves links. Libraries that patch `fs.realpath` sometimes omit its native form. */
 export const realpath: (path: string) => Promise<string> = promisify(
   (fs.realpath as Partial<typeof fs.realpath>).native ?? fs.realpath,
 );
 /** Renames a file or directory. */
-export const rename: typeof fs.rename.__promisify__ = promisify(fs.rename);
+export const rename: typeof fs.rename.__promisify__ = promised("rename");
 /** Removes a file or directory. */
-export const rm: typeof fs.rm.__promisify__ = promisify(fs.rm);
+export const rm: typeof fs.rm.__promisify__ = promised("rm");
 /** Returns the metadata of a path. */
-export const stat: typeof fs.stat.__promisify__ = promisify(fs.stat);
+export const stat: typeof fs.stat.__promisify__ = promised("stat");
 /** Creates a symbolic link. */
-export const symlink: typeof fs.symlink.__promisify__ = promisify(fs.symlink);
+export const symlink: typeof fs.symlink.__promisify__ = promised("symlink");
 /** Writes a whole file. */
-export const writeFile: typeof fs.writeFile.__promisify__ = promisify(fs.writeFile);
+export const writeFile: typeof fs.writeFile.__promisify__ = promised("writeFile");
 
 /** Opens a file. The caller must close it, once, after all its operations have ended. */
 export async function open(path: string, flags: string | number): Promise<OpenFile> {
@@ -76,4 +76,10 @@ function countOf(
   return new Promise((resolve, reject) => {
     start((error, count) => (error === null ? resolve(count) : reject(error)));
   });
+}
+
+/** Looks the function up for each call, so that patches of `node:fs` apply. */
+function promised(name: keyof typeof fs): (...args: unknown[]) => Promise<never> {
+  return (...args) =>
+    Reflect.apply(promisify(fs[name] as () => void), undefined, args) as Promise<never>;
 }

@@ -10,15 +10,16 @@ import { IDENTITY, temporaryDirectory } from "./support.ts";
 
 /** Makes opening a matching path fail with "too many open files". Returns a function that undoes this. */
 function refuse(path: RegExp): () => void {
-  const real = fs.promises.readFile;
+  const real = fs.readFile;
   const set = (readFile: typeof real): void => {
-    Object.assign(fs.promises, { readFile });
+    Object.assign(fs, { readFile });
     syncBuiltinESMExports();
   };
   onTestFinished(() => set(real));
-  set((async (name: string, ...rest: []) => {
+  set(((name: string, ...rest: [done: (error: Error | null) => void]) => {
     if (!path.test(name)) return real(name, ...rest);
-    throw Object.assign(new Error("EMFILE: too many open files, open"), { code: "EMFILE" });
+    const error = Object.assign(new Error("EMFILE: too many open files, open"), { code: "EMFILE" });
+    rest.at(-1)?.(error);
   }) as unknown as typeof real);
   return () => set(real);
 }

@@ -9,16 +9,16 @@ import { temporaryDirectory } from "../support.ts";
 /** Records the paths that are opened until the test ends. */
 function openedPaths(): string[] {
   const opened: string[] = [];
-  const real = fs.promises.open;
+  const real = fs.open;
   const set = (open: typeof real): void => {
-    Object.assign(fs.promises, { open });
+    Object.assign(fs, { open });
     syncBuiltinESMExports();
   };
   onTestFinished(() => set(real));
-  set((path, ...rest) => {
-    opened.push(String(path));
-    return real(path, ...rest);
-  });
+  set(((path: string, flags: string, done: () => void) => {
+    opened.push(path);
+    real(path, flags, done);
+  }) as typeof real);
   return opened;
 }
 
