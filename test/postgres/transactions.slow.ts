@@ -560,8 +560,10 @@ test(`${kills} processes that are killed leave one row for each step (SEED=${see
   const program = fileURLToPath(new URL("killed-transactions.mjs", import.meta.url));
   const [random, dataDir] = [new SeededRandom(seed), await directory()];
   const lines: string[] = [];
-  for (let batch = 0; batch <= kills; batch += 1) {
-    const commits = batch === kills ? 0 : 1 + random.below(3 * runs);
+  // Every fifth process completes all runs, because a step that is interrupted ten times fails.
+  const batches = (kills * 5) / 4;
+  for (let batch = 0; batch < batches; batch += 1) {
+    const commits = batch % 5 === 4 ? 0 : 1 + random.below(3 * runs);
     const args = [program, JSON.stringify({ url, dataDir, batch, runs, commits })];
     const ended = await promisify(execFile)(process.execPath, args).catch((error) => error);
     expect(ended.signal ?? ended.code, ended.stderr).toBe(commits === 0 ? undefined : "SIGKILL");
@@ -569,11 +571,11 @@ test(`${kills} processes that are killed leave one row for each step (SEED=${see
     // Otherwise the crash-loop guard blocks a run if two processes in a row die while they replay it.
     await rm(join(dataDir, "LIFE"), { force: true });
   }
-  const steps = 3 * runs * (kills + 1);
+  const steps = 3 * runs * batches;
   const rows = await query(url, "select id, name from orders order by id");
   expect(rows).toHaveLength(steps);
   expect(new Set(rows.map(({ name }) => name)).size).toBe(steps);
   const returned: number[] = JSON.parse(lines.pop() ?? "");
   expect(returned.toSorted((one, other) => one - other)).toEqual(rows.map(({ id }) => id));
-  expect(lines.length).toBeGreaterThanOrEqual(kills);
+  expect(lines.filter((line) => line === "found").length).toBeGreaterThanOrEqual(kills);
 }, 1_200_000);
