@@ -2,15 +2,11 @@
  * A RowTail holds the newest rows of an append-only sequence, such as a run's history: the rows that are not on disk yet.
  *
  * The writer owns the tail. The overlay serves reads from it, passes its rows on to be saved, and releases them once they are. This takes
- * less than half the work of mutable rows. A new sequence that is still growing keeps its saved rows for a while, because a short run
- * reads its whole history when it ends.
+ * less than half the work of mutable rows.
  *
  * Invariants: rows are numbered without gaps, and are taken and released in that order.
  */
 import { orderedNumber } from "./key-parts.ts";
-
-/** Number of saves for which a new sequence keeps its rows. They last about as long as a run whose history is packed. */
-const KEPT_SAVES_MAX = 5;
 
 /** The owner of a tail. `tail` is null when all rows are on disk. */
 export interface TailOwner {
@@ -27,9 +23,6 @@ export class RowTail {
   #rows: Uint8Array[] = [];
   /** Number of the first row not yet taken for saving. */
   #untaken: number;
-  /** Number of the first row that is not on disk. */
-  #unsaved: number;
-  #saves = 0;
 
   constructor(
     owner: TailOwner,
@@ -39,7 +32,6 @@ export class RowTail {
     this.prefix = prefix;
     this.#first = first;
     this.#untaken = first;
-    this.#unsaved = first;
   }
 
   /** True if it holds no rows. It then gets no more: later rows go to a new tail. */
@@ -64,10 +56,10 @@ export class RowTail {
     return isOne ? this.row(number) : undefined;
   }
 
-  /** Iterates over the rows that are not on disk. */
+  /** Iterates over the rows that are held. */
   *rows(): Iterable<{ readonly key: string; readonly value: Uint8Array }> {
-    let number = this.#unsaved;
-    for (const value of this.#rows.slice(number - this.#first)) {
+    let number = this.#first;
+    for (const value of this.#rows) {
       yield { key: this.prefix + orderedNumber(number), value };
       number += 1;
     }
@@ -84,17 +76,8 @@ export class RowTail {
     return this.#untaken;
   }
 
-  /** Like {@link saved}, but a new sequence that has grown since the last save keeps its rows. */
-  keepOrRelease(number: number): void {
-    this.#saves += 1;
-    const isKept = this.#first === 0 && number > this.#unsaved && this.#saves <= KEPT_SAVES_MAX;
-    if (isKept) this.#unsaved = number;
-    else this.saved(number);
-  }
-
   /** Releases the rows before `number`, which are now on disk. */
   saved(number: number): void {
-    this.#unsaved = number;
     const count = number - this.#first;
     if (count <= 0) return;
     this.#rows.splice(0, count);

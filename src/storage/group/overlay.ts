@@ -141,7 +141,7 @@ export class Overlay implements StateReader {
       if (taken === undefined || taken.appliedIndex > appliedIndex) break;
       this.#takenTails.shift();
       for (const { tail, end } of taken.tails) {
-        tail.keepOrRelease(end);
+        tail.saved(end);
         if (tail.isEmpty && this.#tails.get(tail.prefix) === tail) this.#tails.delete(tail.prefix);
       }
     }

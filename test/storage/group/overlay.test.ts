@@ -199,9 +199,6 @@ test(`reads show all that was applied, whatever is on disk (SEED=${SEED})`, asyn
       expect(await rowsOf(readerOf(world.table).scan(whole))).toEqual(world.expected(whole, {}));
       world.overlay.saved(world.index);
       expect(world.overlay.size).toBe(0);
-      // The next save releases the rows that new tails have kept.
-      world.take();
-      world.overlay.saved(world.index);
       for (const { tail } of world.growing) expect(tail).toBeNull();
       expect(await rowsOf(world.overlay.scan(whole))).toEqual(world.expected(whole, {}));
     }),
@@ -259,41 +256,6 @@ describe("saved", () => {
     overlay.saved(6);
     expect(overlay.size).toBe(0);
     expect(() => overlay.apply(changesOf([["a", null]]), 4)).toThrow(/backwards/);
-  });
-});
-
-describe("the saved rows of a tail", () => {
-  /** Adds rows to the first tail and saves them. Returns whether its first row is still in memory. */
-  function isKeptAfterSaving(world: World, values: readonly string[]): boolean {
-    world.grow(0, values);
-    world.take();
-    world.write();
-    world.overlay.saved(world.written);
-    return world.growing[0]?.tail?.row(0) !== undefined;
-  }
-
-  test("stay in memory for five saves while it grows", () => {
-    const world = new World();
-    const kept = Array.from({ length: 7 }, () => isKeptAfterSaving(world, ["row"]));
-    expect(kept).toEqual([true, true, true, true, true, false, false]);
-    expect(world.growing[0]?.tail).toBeNull();
-  });
-
-  test("are released by the first save without new rows", () => {
-    const world = new World();
-    expect(isKeptAfterSaving(world, ["row"])).toBe(true);
-    expect(isKeptAfterSaving(world, [])).toBe(false);
-  });
-
-  test("are not saved again", () => {
-    const world = new World();
-    isKeptAfterSaving(world, ["old"]);
-    world.grow(0, ["new"]);
-    const rows = [...(world.growing[0]?.tail?.rows() ?? [])];
-    expect(rows.map(({ value }) => textOf(value))).toEqual(["new"]);
-    expect(world.overlay.take().values.map((value) => textOf(value ?? undefined))).not.toContain(
-      "old",
-    );
   });
 });
 
