@@ -20,6 +20,29 @@ export function seal(key: string, value: Uint8Array, mask: number = 0): Uint8Arr
   return piece.finish();
 }
 
+/** Longest result that `sealTransient` writes into its buffer, in bytes. */
+const REUSED_BYTES_MAX = 1024;
+const reusedBuffer = new ArrayBuffer(REUSED_BYTES_MAX);
+/** Views of the reused buffer, by length. Creating a view costs more than sealing a short value. */
+const reusedViews = new Map<number, Uint8Array>();
+
+/** Like `seal`, but the next call may overwrite the result. For callers that copy it at once. */
+export function sealTransient(key: string, value: Uint8Array): Uint8Array {
+  const length = value.length + CHECKSUM_BYTES;
+  if (length > REUSED_BYTES_MAX) return seal(key, value);
+  let sealed = reusedViews.get(length);
+  if (sealed === undefined) {
+    sealed = new Uint8Array(reusedBuffer, 0, length);
+    reusedViews.set(length, sealed);
+  }
+  sealed.set(value);
+  const checksum = checksumOf(key, value);
+  for (let byte = 0; byte < CHECKSUM_BYTES; byte += 1) {
+    sealed[value.length + byte] = checksum >>> (8 * byte);
+  }
+  return sealed;
+}
+
 /** Returns the value of sealed bytes, as a view; undefined when the checksum does not match. */
 export function unseal(key: string, sealed: Uint8Array, mask: number = 0): Uint8Array | undefined {
   const length = sealed.length - CHECKSUM_BYTES;

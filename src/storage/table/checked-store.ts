@@ -5,7 +5,7 @@
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
 import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/state-reader.ts";
-import { seal, unseal } from "../base/checksum.ts";
+import { sealTransient, unseal } from "../base/checksum.ts";
 import type { KeyValueSnapshot, KeyValueStore } from "./key-value-store.ts";
 
 /** Encrypts rows in addition to their checksum. */
@@ -52,7 +52,7 @@ export class CheckedStore implements KeyValueStore {
   }
 
   write({ keys, values }: StateChanges): Promise<void> {
-    return this.#store.write({ keys, values, seal: this.#cipher?.sealRow ?? seal });
+    return this.#store.write({ keys, values, seal: this.#cipher?.sealRow ?? sealTransient });
   }
 
   close(): Promise<void> {

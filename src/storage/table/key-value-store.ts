@@ -9,7 +9,10 @@ import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/
 
 /** One atomic batch: `values[i]` is written under `keys[i]`; null removes the key. */
 export interface WriteBatch extends StateChanges {
-  /** Returns the bytes to store for a value; called as each row is written. @defaultValue the value itself */
+  /**
+   * Returns the bytes to store for a value; called as each row is written. The store must copy them before the next call.
+   * @defaultValue the value itself
+   */
   readonly seal?: ((key: string, value: Uint8Array) => Uint8Array) | undefined;
 }
 

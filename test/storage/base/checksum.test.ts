@@ -1,7 +1,7 @@
 // Goal: sealed bytes can be unsealed, however the array was created. Method: the different ways to obtain bytes, especially empty arrays,
 // some of which have no backing memory.
 import { expect, test } from "vitest";
-import { seal, unseal } from "../../../src/storage/base/checksum.ts";
+import { seal, sealTransient, unseal } from "../../../src/storage/base/checksum.ts";
 
 const KEY = "g/11/state/11/closed/run";
 
@@ -27,4 +27,12 @@ test.each<[string, Uint8Array]>([
   expect(unseal(`${KEY}s`, sealed)).toBeUndefined();
   // Equal values have equal bytes on disk.
   expect(sealed).toEqual(seal(KEY, new Uint8Array(Array.from(value))));
+});
+
+test("a transient seal has the same bytes at every length, whatever was sealed before", () => {
+  const lengths = Array.from({ length: 1100 }, (_, length) => length);
+  for (const [at, length] of [...lengths, ...lengths.toReversed()].entries()) {
+    const value = Buffer.alloc(length, `value ${at}`);
+    expect(Buffer.compare(sealTransient(KEY, value), seal(KEY, value)), `${length} bytes`).toBe(0);
+  }
 });
