@@ -114,22 +114,17 @@ export class Proposals {
   }
 
   /** Passes a command to the log. */
-  propose(request: ProposalRequest): void {
-    if (this.#isClosed) {
-      // Deferred: the caller may not expect the outcome before `propose` returns.
-      queueMicrotask(() => {
-        request.owner.proposalSettled({ type: "dropped", reason: "closed" });
-      });
-      return;
-    }
+  propose({ command, term, source, owner }: ProposalRequest): void {
+    if (this.#isClosed) return settleLater(owner, { type: "dropped", reason: "closed" });
+    // One object serves as the log's proposal and as the entry that is kept here.
+    const request = { command, term, source, owner, ticket: NO_TICKET };
     if (this.#knownLevel < this.#newestLevel && this.#isTooNew(request)) return;
-    const ticket = this.#requests.add(request);
+    request.ticket = this.#requests.add(request);
     if (this.#timed === NO_TICKET && this.#times !== undefined) {
-      this.#timed = ticket;
+      this.#timed = request.ticket;
       this.#timedSince = this.#scheduler.now();
     }
-    const { command, term, source } = request;
-    this.#log.propose({ command, term, ticket, source });
+    this.#log.propose(request);
   }
 
   /** Called when a batch of this node's proposals is committed and applied. */
@@ -185,12 +180,7 @@ export class Proposals {
     const knownLevel = this.#knownLevel;
     if (this.levelOf(request.command) <= knownLevel) return false;
     if (request.source === "engine") this.#tooNew.push(request);
-    else {
-      // Deferred until `propose` has returned.
-      queueMicrotask(() => {
-        request.owner.proposalSettled({ type: "tooNew", knownLevel });
-      });
-    }
+    else settleLater(request.owner, { type: "tooNew", knownLevel });
     return true;
   }
 
@@ -214,6 +204,13 @@ export class Proposals {
     if (this.#waiting.length === 0) this.onCapacity();
     this.#arm();
   }
+}
+
+/** Reports an outcome in a microtask, because callers do not expect it before `propose` returns. */
+function settleLater(owner: ProposalOwner, outcome: ProposalOutcome): void {
+  queueMicrotask(() => {
+    owner.proposalSettled(outcome);
+  });
 }
 
 function newestOf({ byNumber, byField }: CommandLevels): number {
