@@ -301,14 +301,10 @@ export function waitingQueueEntry(run: Pick<ActiveRun, "pending">): QueueEntry |
   return run.pending(START_KEY)?.place;
 }
 
-/** True for a fork that has its copied events and waits in a queue. */
-function isWaitingFork(run: Pick<ActiveRun, "is" | "pending">): boolean {
-  return run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
-}
-
-/** Seq of the last event that a run's function may consume, while the run is paused or a waiting fork; otherwise null. */
+/** Seq of the last event that a run's function may consume, while the run is paused or is a fork that waits in a queue; otherwise null. */
 export function heldAt(run: ActiveRun): number | null {
-  return isWaitingFork(run) ? run.parkedThrough : run.pauseSeq;
+  const isWaitingFork = run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
+  return isWaitingFork ? run.parkedThrough : run.pauseSeq;
 }
 
 /** Admits a waiting fork whatever the limits of its queue: it is cancelled and must clean up. Returns false for any other run. */

@@ -22,6 +22,7 @@ abstract class SimpleTask implements Task {
   readonly attempts = 0;
   readonly isStartRecorded = false;
   isKnownSlow = false;
+  inFlightAt: number | null = null;
   protected readonly host: TaskHost;
   /** True once the task is abandoned. */
   protected isOver = false;

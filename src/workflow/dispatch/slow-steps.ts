@@ -2,7 +2,6 @@
  * Tracks the step attempts in flight. In a cluster it finds the long-running ones, which must outlive their leader. It also warns about
  * attempts that run for a long time without any timeout, because a hang would go unnoticed.
  */
-import { ChurnSet } from "../../util/churn-map.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Task } from "./task.ts";
@@ -24,7 +23,8 @@ const SLOW_AFTER_MS = 60_000;
 export class SlowSteps {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
-  readonly #attempts = new ChurnSet<Task>();
+  /** Unordered. Each task holds its position, because a Set would hash and allocate for every step. */
+  readonly #attempts: Task[] = [];
   /** Attempts without a timeout that were in flight at the last check. Checks are `SLOW_AFTER_MS` apart. */
   #seen: readonly [task: Task, attempt: number][] = [];
   #timer: TimerHandle | null = null;
@@ -40,11 +40,11 @@ export class SlowSteps {
 
   /** Number of attempts in flight. */
   get size(): number {
-    return this.#attempts.size;
+    return this.#attempts.length;
   }
 
   started(task: Task): void {
-    this.#attempts.add(task);
+    task.inFlightAt ??= this.#attempts.push(task) - 1;
     // One shared timer, not cleared when attempts end: a timer or clock read per attempt would cost more than the warning is worth.
     if (this.#timer === null && !this.#isStopped) this.#checkSlow();
     if (this.#longRunningTimer === null && !this.#isAlone && !this.#isStopped)
@@ -52,7 +52,13 @@ export class SlowSteps {
   }
 
   ended(task: Task): void {
-    this.#attempts.delete(task);
+    const at = task.inFlightAt;
+    if (at === null) return;
+    task.inFlightAt = null;
+    const last = this.#attempts.pop();
+    if (last === undefined || last === task) return;
+    last.inFlightAt = at;
+    this.#attempts[at] = last;
   }
 
   stop(): void {
@@ -68,8 +74,11 @@ export class SlowSteps {
   #checkLongRunning(): void {
     this.#longRunningTimer = this.#scheduler.setTimeout(() => {
       this.#longRunningTimer = null;
-      for (const task of this.#attempts) task.maybeLongRunning?.();
-      if (this.#attempts.size > 0) this.#checkLongRunning();
+      // A copy, because a task may end during the call.
+      for (const task of this.#attempts.slice()) {
+        if (task.inFlightAt !== null) task.maybeLongRunning?.();
+      }
+      if (this.#attempts.length > 0) this.#checkLongRunning();
     }, CHECK_INTERVAL_MS);
   }
 
@@ -81,12 +90,12 @@ export class SlowSteps {
       this.#timer = null;
       for (const [task, attempt] of this.#seen) this.#maybeWarn(task, attempt);
       this.#seen = [];
-      if (this.#attempts.size > 0) this.#checkSlow();
+      if (this.#attempts.length > 0) this.#checkSlow();
     }, SLOW_AFTER_MS);
   }
 
   #maybeWarn(task: Task, attempt: number): void {
-    if (!this.#attempts.has(task) || task.attempts !== attempt || task.isKnownSlow) return;
+    if (task.inFlightAt === null || task.attempts !== attempt || task.isKnownSlow) return;
     task.isKnownSlow = true;
     const { workflowId, runNumber } = task.slot.run;
     this.#logger.warn(

@@ -64,6 +64,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   readonly term: number;
   operation: Operation;
   isKnownSlow = false;
+  inFlightAt: number | null = null;
   readonly #host: TaskHost;
   #work: StepWork;
   #state: TaskState = "ready";
@@ -127,9 +128,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   start(): void {
     if (this.#state !== "ready") return;
-    this.#mayHaveStarted ??= mayHaveStarted(this);
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
+    this.#mayHaveStarted ??= mayHaveStarted(this, known);
     const mayReattach = known !== undefined && this.#newest === null;
     const longRunning = mayReattach ? reattach(known, this.#host, this.#placement) : null;
     if (longRunning !== null) {
@@ -156,7 +157,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     if (this.#placement !== null && !this.#host.workers.acquire(this.#placement, leftMs)) return;
     if (this.#recordedAttempt !== null) this.#run(this.#recordedAttempt);
     else if (this.#newest !== null) this.#recordStart(this.#newest + 1, false);
-    else this.#follow(firstAttempt(this.#before()));
+    else this.#follow(firstAttempt(this.#before(known)));
   }
 
   retryDue(): void {
@@ -267,7 +268,8 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     else if (end.type === "outOfTime") this.#failed(number, end.error);
     else {
       const isReleased = end.type !== "lost" && end.why !== "unknown";
-      this.#follow(attemptAfterLoss(this.#before(), { attempt: number, isReleased }));
+      const before = this.#before(this.slot.run.pending(this.operation.key));
+      this.#follow(attemptAfterLoss(before, { attempt: number, isReleased }));
     }
   }
 
@@ -308,9 +310,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   /** Returns what is known about earlier attempts. */
-  #before(): StepBefore {
+  #before(known: PendingOperation | undefined): StepBefore {
     return {
-      known: this.slot.run.pending(this.operation.key),
+      known,
       isAtMostOnce: this.#work.settings.isAtMostOnce,
       mayHaveStarted: this.#mayHaveStarted === true,
       isNotedNotStarted: this.#isNotedNotStarted,

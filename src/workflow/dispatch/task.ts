@@ -6,6 +6,7 @@
  * operation: after a replay it adopts the operation with the same key.
  */
 import { StepFailedError, StepInterruptedError } from "../../errors/index.ts";
+import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodePayload, encodeChecked, type PayloadOptions } from "../../model/payload-codec.ts";
@@ -50,6 +51,8 @@ export interface Task {
     | null;
   /** True once the slow-step warning has been logged. */
   isKnownSlow: boolean;
+  /** Position in the list of attempts in flight; null if it is not in the list. Only SlowSteps changes it. */
+  inFlightAt: number | null;
   /** Starts the task, or continues from where an earlier leader stopped. */
   start(): void;
   /** Called when the retry delay has expired. */
@@ -195,8 +198,10 @@ export function reportedDuration(tookMs: number, host: TaskHost): number | undef
 }
 
 /** Whether an earlier task of a step, on any node, may have started an attempt that has not ended. */
-export function mayHaveStarted({ slot, operation }: Task): boolean {
-  const known = slot.run.pending(operation.key);
+export function mayHaveStarted(
+  { slot, operation }: Task,
+  known: PendingOperation | undefined,
+): boolean {
   if (known === undefined) return operation.calledBehind <= slot.oldThrough;
   const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
   // The start of every attempt is recorded except the first, which may have sent a heartbeat.
