@@ -71,6 +71,8 @@ const runtime = await WorkflowRuntime.open({
   ...options,
   workflows: [counted],
   raftHost: "inline",
+  // Polling goes on for as long as the disk takes, so it would add up to a sixth to the counts on a busy machine.
+  busyPoll: false,
   logLevel: "error",
 });
 
