@@ -6254,6 +6254,9 @@ export namespace raftwork {
         /** Admit windowMs. */
         windowMs: number;
 
+        /** Admit nextInCycle. */
+        nextInCycle: number;
+
         /**
          * Encodes the specified Admit message. Does not implicitly {@link raftwork.Admit.verify|verify} messages.
          * @param message Admit message or plain object to encode
@@ -6286,6 +6289,9 @@ export namespace raftwork {
 
             /** Admit windowMs */
             windowMs?: (number|null);
+
+            /** Admit nextInCycle */
+            nextInCycle?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -7994,6 +8000,63 @@ export namespace raftwork {
 
         /** Shape of a QueueStartsRecord. */
         type $Shape = raftwork.QueueStartsRecord.$Properties;
+    }
+
+    /**
+     * Properties of a QueueCycleRecord.
+     * @deprecated Use raftwork.QueueCycleRecord.$Properties instead.
+     */
+    interface IQueueCycleRecord extends raftwork.QueueCycleRecord.$Properties {
+    }
+
+    /** Represents a QueueCycleRecord. */
+    class QueueCycleRecord {
+
+        /**
+         * Constructs a new QueueCycleRecord.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: raftwork.QueueCycleRecord.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** QueueCycleRecord next. */
+        next: number;
+
+        /**
+         * Encodes the specified QueueCycleRecord message. Does not implicitly {@link raftwork.QueueCycleRecord.verify|verify} messages.
+         * @param message QueueCycleRecord message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: raftwork.QueueCycleRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a QueueCycleRecord message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {raftwork.QueueCycleRecord & raftwork.QueueCycleRecord.$Shape} QueueCycleRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): raftwork.QueueCycleRecord & raftwork.QueueCycleRecord.$Shape;
+    }
+
+    namespace QueueCycleRecord {
+
+        /** Properties of a QueueCycleRecord. */
+        interface $Properties {
+
+            /** QueueCycleRecord next */
+            next?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a QueueCycleRecord. */
+        type $Shape = raftwork.QueueCycleRecord.$Properties;
     }
 
     /**

@@ -15985,6 +15985,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {string|null} [queue] Admit queue
          * @property {Array.<raftwork.AdmittedRun.$Properties>|null} [runs] Admit runs
          * @property {number|null} [windowMs] Admit windowMs
+         * @property {number|null} [nextInCycle] Admit nextInCycle
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -16042,6 +16043,14 @@ export const raftwork = $root.raftwork = (() => {
         Admit.prototype.windowMs = 0;
 
         /**
+         * Admit nextInCycle.
+         * @member {number} nextInCycle
+         * @memberof raftwork.Admit
+         * @instance
+         */
+        Admit.prototype.nextInCycle = 0;
+
+        /**
          * Encodes the specified Admit message. Does not implicitly {@link raftwork.Admit.verify|verify} messages.
          * @function encode
          * @memberof raftwork.Admit
@@ -16064,6 +16073,8 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.AdmittedRun.encode(message.runs[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.windowMs != null && $Object.hasOwnProperty.call(message, "windowMs") && (typeof message.windowMs === "object" ? message.windowMs.low || message.windowMs.high : message.windowMs !== 0))
                 writer.uint32(/* id 3, wireType 0 =*/24).uint64(message.windowMs);
+            if (message.nextInCycle != null && $Object.hasOwnProperty.call(message, "nextInCycle") && message.nextInCycle !== 0)
+                writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.nextInCycle);
             return writer;
         };
 
@@ -16128,6 +16139,15 @@ export const raftwork = $root.raftwork = (() => {
                             message.windowMs = value;
                         else
                             delete message.windowMs;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.nextInCycle = value;
+                        else
+                            delete message.nextInCycle;
                         continue;
                     }
                 }
@@ -20398,6 +20418,134 @@ export const raftwork = $root.raftwork = (() => {
         };
 
         return QueueStartsRecord;
+    })();
+
+    raftwork.QueueCycleRecord = (function() {
+
+        /**
+         * Properties of a QueueCycleRecord.
+         * @typedef {Object} raftwork.QueueCycleRecord.$Properties
+         * @property {number|null} [next] QueueCycleRecord next
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a QueueCycleRecord.
+         * @memberof raftwork
+         * @interface IQueueCycleRecord
+         * @augments raftwork.QueueCycleRecord.$Properties
+         * @deprecated Use raftwork.QueueCycleRecord.$Properties instead.
+         */
+
+        /**
+         * Shape of a QueueCycleRecord.
+         * @typedef {raftwork.QueueCycleRecord.$Properties} raftwork.QueueCycleRecord.$Shape
+         */
+
+        /**
+         * Constructs a new QueueCycleRecord.
+         * @memberof raftwork
+         * @classdesc Represents a QueueCycleRecord.
+         * @constructor
+         * @param {raftwork.QueueCycleRecord.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const QueueCycleRecord = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * QueueCycleRecord next.
+         * @member {number} next
+         * @memberof raftwork.QueueCycleRecord
+         * @instance
+         */
+        QueueCycleRecord.prototype.next = 0;
+
+        /**
+         * Encodes the specified QueueCycleRecord message. Does not implicitly {@link raftwork.QueueCycleRecord.verify|verify} messages.
+         * @function encode
+         * @memberof raftwork.QueueCycleRecord
+         * @static
+         * @param {raftwork.QueueCycleRecord.$Properties} message QueueCycleRecord message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        QueueCycleRecord.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.next != null && $Object.hasOwnProperty.call(message, "next") && message.next !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.next);
+            return writer;
+        };
+
+        /**
+         * Decodes a QueueCycleRecord message from the specified reader or buffer.
+         * @function decode
+         * @memberof raftwork.QueueCycleRecord
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {raftwork.QueueCycleRecord & raftwork.QueueCycleRecord.$Shape} QueueCycleRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        QueueCycleRecord.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.raftwork.QueueCycleRecord();
+            while (reader.pos < end) {
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.next = value;
+                        else
+                            delete message.next;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return QueueCycleRecord;
     })();
 
     raftwork.StreamsRecord = (function() {

@@ -15,9 +15,11 @@ import {
 } from "../model/command.ts";
 import {
   encodeQueueStarts,
+  QUEUE_CYCLE_CODEC,
   QUEUE_RECORD_CODEC,
   type QueueRate,
   type QueueRecord,
+  queueCycleKey,
   queueKey,
   queueRequests,
   queueStartsKey,
@@ -325,7 +327,8 @@ export function mayStart(run: ActiveRun, machineTime: number): boolean {
 }
 
 /** Admits those of the runs that are still waiting. */
-export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChanges): CommandResult {
+export function applyAdmit(command: Admit, changes: BatchChanges): CommandResult {
+  const { queue, runs, windowMs, nextInCycle: next } = command;
   const { machineTime } = changes;
   const counts = new Map<string, number>();
   for (const { workflowId, runId } of runs) {
@@ -337,6 +340,9 @@ export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChang
     counts.set(place.key, (counts.get(place.key) ?? 0) + 1);
   }
   noteStarts(queue, { counts, windowMs }, changes);
+  if (next === 1) changes.remove(queueCycleKey(queue));
+  else if (next !== undefined)
+    changes.put(queueCycleKey(queue), QUEUE_CYCLE_CODEC.encode({ next }));
   return counts.size === 0 ? NOT_PENDING : APPLIED;
 }
 

@@ -85,6 +85,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // Send: keeps_child.
   [30, new Map([[6, 3]])],
+  // Admit: next_in_cycle.
+  [32, new Map([[4, 3]])],
   // RunFork: place, open_children.
   [
     34,

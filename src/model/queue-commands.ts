@@ -42,7 +42,12 @@ export interface Admit {
   readonly runs: readonly RunRef[];
   /** How long their start times must be stored, in ms of machine time; 0 for not at all. */
   readonly windowMs: number;
+  /** Position of the queue's next start in its cycle, from 1, stored for the next leader. Undefined leaves it unchanged. */
+  readonly nextInCycle?: number | undefined;
 }
+
+/** Command level of `Admit.nextInCycle`. */
+export const QUEUE_CYCLE_LEVEL = 3;
 
 /** A caller changes the settings of a queue. */
 export interface QueueSet {
@@ -73,6 +78,7 @@ export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
     runs: list(refFromWire, ADMIT_RUNS_MAX),
     queue: name,
     windowMs: uint64,
+    nextInCycle: optional(uint32),
   }),
   QueueSet: commandForm(35, "queueSet", {
     message: raftwork.QueueSet,
@@ -139,6 +145,13 @@ export const QUEUE_RECORD_CODEC: MessageCodec<QueueRecord> = messageCodec(
   { isPaused: flag, limits: nullable(LIMITS) },
 );
 
+/** Encoding of a queue's position in its cycle of starts. */
+export const QUEUE_CYCLE_CODEC: MessageCodec<{ readonly next: number }> = messageCodec(
+  "QueueCycleRecord",
+  raftwork.QueueCycleRecord,
+  { next: uint32 },
+);
+
 /** Number of runs started at one machine time, by key. */
 export type StartCounts = ReadonlyMap<string, number>;
 
@@ -179,6 +192,11 @@ export function allQueues(): KeyRange {
 /** Returns the queue name in a settings key. */
 export function parseQueueKey(key: string): string {
   return key.slice("queue/".length);
+}
+
+/** Key of a queue's position in its cycle of starts. */
+export function queueCycleKey(name: string): string {
+  return `queueCycle/${name}`;
 }
 
 /** Key of a queue's starts at one machine time. */

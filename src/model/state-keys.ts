@@ -16,6 +16,7 @@
  * request/<workflow id>NUL<request id in hex>         first outcome of a request
  * held/<workflow id>NUL<run number>/<request id in hex>   requests retained with a run; no value
  * queue/<name>                                        settings of a queue
+ * queueCycle/<name>                                   position of its next start in the cycle of ten
  * queueStarts/<name>NUL<machine time>                 number of its runs started at that time
  * requestTime/<machine time>/<workflow id>NUL<request id in hex>   requests by age; no value
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value

@@ -606,7 +606,8 @@ function expectSameRuns({ machine, state }: Bench, oracle: NaiveMachine): void {
   rows += wanted.size + oracle.runs.filter(isAttributed).length;
   if (oracle.isFenced) rows += 7;
   rows += [...oracle.kept].length + 2 * oracle.requests.length;
-  rows += oracle.queues.size + [...oracle.queueStarts.values()].flat().length;
+  rows +=
+    oracle.queues.size + oracle.queueCycles.size + [...oracle.queueStarts.values()].flat().length;
   const placed = oracle.runs.flatMap(({ pending }) => pending).filter(({ place }) => place);
   const counts = ["$start", "$place"].map((key) => placed.filter((one) => one.key === key).length);
   const { waiting = 0, running = 0 } = machine.queues.get("mail") ?? {};

@@ -3,6 +3,7 @@
  *
  * The state machine stores and counts which runs wait, which are admitted, and when they started. A queue has at most one Admit in flight,
  * so those counts are complete and no limit is exceeded, even across leader changes. Only the order of the waiting runs is kept here.
+ * The position in the cycle of ten starts is stored too: otherwise frequent restarts could keep the oldest run waiting forever.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -15,7 +16,15 @@ import {
 import { encodeCommand, QUEUE_SLOT_KEY, START_KEY } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { ADMIT_RUNS_MAX } from "../../model/limits.ts";
-import type { QueueLimits, QueueRate } from "../../model/queue-commands.ts";
+import {
+  QUEUE_CYCLE_CODEC,
+  QUEUE_CYCLE_LEVEL,
+  type QueueLimits,
+  type QueueRate,
+  queueCycleKey,
+} from "../../model/queue-commands.ts";
+import type { StateReader } from "../../model/state-reader.ts";
+import { readValue } from "../../model/state-rows.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { MinHeap } from "../../util/min-heap.ts";
@@ -25,6 +34,7 @@ import type { ProposalOutcome, Proposals } from "./proposals.ts";
 
 export interface StartQueuesOptions {
   readonly machine: () => Machine;
+  readonly state: StateReader;
   readonly registry: Registry;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
@@ -79,6 +89,14 @@ export class StartQueues {
     this.#term = term;
     // Oldest first, so that each run keeps its position.
     for (const run of this.#options.machine().activeRuns()) this.#enqueue(run);
+    for (const queue of this.#queues.values()) {
+      const cycle = readValue(
+        this.#options.state,
+        queueCycleKey(queue.name),
+        QUEUE_CYCLE_CODEC.decode,
+      );
+      queue.starts = (cycle?.next ?? 1) - 1;
+    }
     this.admitChanged();
   }
 
@@ -207,7 +225,10 @@ export class StartQueues {
     if (view.record.isPaused) return;
     const limits = view.record.limits ?? this.#options.registry.limitsOf(name) ?? NO_LIMITS;
     const { runs, usedUp } = this.#choose(queue, view, limits);
-    if (runs.length > 0) this.#propose(queue, { runs, usedUp, windowMs: windowOf(limits) });
+    if (runs.length === 0) return;
+    const isKnown = this.#options.proposals.knownLevel >= QUEUE_CYCLE_LEVEL;
+    const nextInCycle = isKnown ? cycleAfter(queue, { view, admitted: runs.length }) : undefined;
+    this.#propose(queue, { runs, usedUp, windowMs: windowOf(limits), nextInCycle });
   }
 
   /** Chooses the next runs, as many as the limits allow. `usedUp`: keys whose last capacity these runs take. */
@@ -256,14 +277,15 @@ export class StartQueues {
       readonly runs: readonly ActiveRun[];
       readonly usedUp: readonly string[];
       readonly windowMs: number;
+      readonly nextInCycle: number | undefined;
     },
   ): void {
-    const { runs, usedUp, windowMs } = given;
+    const { runs, usedUp, ...fields } = given;
     const term = this.#term;
     if (term === null) return;
     queue.isInProgress = true;
     const refs = runs.map(({ workflowId, runId }) => ({ workflowId, runId }));
-    const command = encodeCommand({ type: "Admit", queue: queue.name, runs: refs, windowMs });
+    const command = encodeCommand({ type: "Admit", queue: queue.name, runs: refs, ...fields });
     const proposalSettled = ({ type }: ProposalOutcome): void => {
       if (this.#queues.get(queue.name) !== queue) return;
       queue.isInProgress = false;
@@ -325,6 +347,15 @@ export class StartQueues {
     this.admitChanged();
     this.#arm();
   }
+}
+
+/** Returns the position in the cycle to store with an Admit. A queue in which no run has to wait stores nothing. */
+function cycleAfter(
+  { starts }: LeaderQueue,
+  { view, admitted }: { readonly view: QueueView; readonly admitted: number },
+): number | undefined {
+  if (view.waiting > admitted) return (starts % OLDEST_EVERY) + 1;
+  return starts > admitted ? 1 : undefined;
 }
 
 // ---- capacity

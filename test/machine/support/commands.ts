@@ -5,6 +5,7 @@ import { Machine } from "../../../src/machine/machine.ts";
 import type { AttributeValue } from "../../../src/model/attribute.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
 import {
+  type Admit,
   type CallRef,
   type Command,
   encodeCommand,
@@ -309,9 +310,9 @@ export function terminate(given: Run & { reason?: string } = {}): Command {
 /** Admits runs of the queue "mail". */
 export function admit(
   runs: readonly Run[],
-  { queue = "mail", windowMs = 0 }: { readonly queue?: string; readonly windowMs?: number } = {},
+  given: Partial<Pick<Admit, "queue" | "windowMs" | "nextInCycle">> = {},
 ): Command {
-  return { type: "Admit", queue, runs: runs.map(ref), windowMs };
+  return { type: "Admit", queue: "mail", runs: runs.map(ref), windowMs: 0, ...given };
 }
 
 export function queueSet(given: { readonly request?: number } & Partial<QueueSet> = {}): Command {

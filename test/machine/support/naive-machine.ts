@@ -106,6 +106,8 @@ export class NaiveMachine {
   readonly queues = new Map<string, Pick<QueueSet, "isPaused" | "limits">>();
   /** Start times of a queue's runs, as far back as they are needed. */
   readonly queueStarts = new Map<string, number[]>();
+  /** Queues whose next start is not the first of its cycle. */
+  readonly queueCycles = new Set<string>();
   /** Highest run number of each workflow id that has retained runs. */
   /** A run was started by a version that puts fences between statuses. */
   isFenced = false;
@@ -661,7 +663,9 @@ export class NaiveMachine {
     return `existing ${run.runNumber}`;
   }
 
-  #admit({ queue, runs, windowMs }: Admit): string {
+  #admit({ queue, runs, windowMs, nextInCycle }: Admit): string {
+    if (nextInCycle === 1) this.queueCycles.delete(queue);
+    else if (nextInCycle !== undefined) this.queueCycles.add(queue);
     const known = this.queueStarts.get(queue) ?? [];
     const kept = known.filter((time) => time > this.time - windowMs);
     let isAny = false;

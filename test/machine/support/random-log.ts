@@ -145,7 +145,7 @@ export class RandomLog {
       parked(number, target),
       updateCompleted(dice.pick([this.#request, number]), target),
       admit([target], { windowMs: dice.pick([0, 20]) }),
-      admit([target, this.#target()], { windowMs: 20 }),
+      admit([target, this.#target()], { windowMs: 20, nextInCycle: 1 + (number % 3) }),
       queueSet({ request: this.#nextRequest(), isPaused: dice.chance(0.5) }),
     ]);
   }

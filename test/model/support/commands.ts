@@ -484,12 +484,16 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     status,
     end: payload,
   }),
-  fc.record<Admit>({
-    type: fc.constant("Admit" as const),
-    queue: queueName,
-    runs: fc.array(fc.record(ref), { maxLength: 3 }),
-    windowMs: anyNumber,
-  }),
+  fc.record<Admit>(
+    {
+      type: fc.constant("Admit" as const),
+      queue: queueName,
+      runs: fc.array(fc.record(ref), { maxLength: 3 }),
+      windowMs: anyNumber,
+      nextInCycle: fc.integer({ min: 1, max: 10 }),
+    },
+    { requiredKeys: ["type", "queue", "runs", "windowMs"] },
+  ),
   fc.record<QueueSet>(
     {
       type: fc.constant("QueueSet" as const),

@@ -168,8 +168,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: queued fork not held", "a fork that waits in a queue runs its steps", {
       file: "src/machine/queues.ts",
-      original: "isWaitingFork(run) ? run.parkedThrough : run.pauseSeq",
-      replacement: "isWaitingFork(run) ? null : run.pauseSeq",
+      original: "isWaitingFork ? run.parkedThrough : run.pauseSeq",
+      replacement: "isWaitingFork ? null : run.pauseSeq",
       scenario: "a queued fork runs no step before its turn",
     }),
     simulator: "host",
