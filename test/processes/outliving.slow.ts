@@ -46,6 +46,8 @@ test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
   "long-running steps continue when $name",
   async ({ killed, cutOff }) => {
     await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
+    // Otherwise all steps may go to the first follower that is ready. This runs one step on each node.
+    await cluster.workersReady();
     const leader = await cluster.leader();
     const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
     const begunAt: string[] = [];
@@ -58,6 +60,7 @@ test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
     await allBegun;
     await delay(UNDER_WAY_MS);
     const nodes: Nodes = { leader, executor: begunAt.find((nodeId) => nodeId !== client) ?? "" };
+    expect(nodes.executor, `the steps began on ${begunAt.join(", ")}`).not.toBe("");
     for (const role of cutOff) cluster.cutOff(nodes[role]);
     await Promise.all(killed.map((role) => cluster.kill(nodes[role])));
     const gone = [...killed, ...cutOff].map((role) => nodes[role]);
@@ -74,7 +77,7 @@ test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
     // Only those begin again that nobody could wait for.
     const isLost = [...killed, ...cutOff].includes("executor");
     const lost = isLost ? begunAt.filter((nodeId) => nodeId === nodes.executor).length : 0;
-    expect(starts).toBe(STEPS + lost);
+    expect(starts).toBe(NODE_IDS.length + STEPS + lost);
     const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
     expect(kept.length > 0).toBe(!isLost);
   },
