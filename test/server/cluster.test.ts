@@ -48,15 +48,7 @@ slowTest(
         EVENTUALLY,
       )
       .toBe(2);
-    // A transfer is refused if the machine stalls for 250 ms. Each refusal has its audit line too.
-    const transfer = () => api("POST", "/transfer", { to: "birch", drain: "1s" });
-    const refusals: object[] = [];
-    let moved = await transfer();
-    for (; moved.status === 409; moved = await transfer()) {
-      expect(moved.body).toMatchObject({ code: "ERR_TRANSFER_REFUSED", retryable: true });
-      refusals.push({ call: "POST /cluster/transfer", outcome: "ERR_TRANSFER_REFUSED" });
-      expect(refusals.length).toBeLessThan(3);
-    }
+    const moved = await api("POST", "/transfer", { to: "birch", drain: "1s" });
     expect([moved.status, moved.body]).toEqual([200, { leaderNodeId: "birch" }]);
     const cluster = await api("GET", "");
     expect(cluster.body).toMatchObject({
@@ -74,7 +66,6 @@ slowTest(
     expect([last.status, last.body]).toMatchObject([409, { code: "ERR_LAST_MEMBER" }]);
     const audits = lines.filter(({ message }) => message === "audit").map(({ fields }) => fields);
     expect(audits).toMatchObject([
-      ...refusals,
       {
         who: expect.any(String) as string,
         call: "POST /cluster/transfer",
