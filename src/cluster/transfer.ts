@@ -163,10 +163,12 @@ function refusalReason(replicaId: number, status: Status, group: WatchedGroup): 
 
 // ---- choosing a successor, and the transfer itself
 
-/** A transfer that takes longer counts as failed, in ms. If this node then closes, the others hold an election. */
+/** How long one attempt to transfer waits for the new leader, in ms. If this node then closes, the others hold an election. */
 const LEADER_TRANSFER_MS = 250;
 /** Interval between checks of a transfer in progress, in ms. */
 const CHECK_INTERVAL_MS = 5;
+/** Time that a voter gets to take over after the first attempt, in ms. A distant or stalled one campaigns later than an attempt waits. */
+const TAKEOVER_MS = 2000;
 /** Time that a learner gets to become a voter and take over, in ms. */
 const PROMOTION_MS = 5000;
 /** A peer that lags by at most this many entries has caught up. */
@@ -224,16 +226,14 @@ function unresponsiveRank({ hostSilent }: ProgressStatus): number {
   return hostSilent === true ? 1 : 0;
 }
 
-/** Like {@link transferToVoter}, but a successor that is a learner first takes the place of a voter. */
+/** Repeats {@link transferToVoter} until another node leads or the time is up. A successor that is a learner first takes the place of a voter. */
 export async function promoteAndTransfer(
   parts: Pick<TransferParts, "replica" | "scheduler"> & { readonly successor: number },
 ): Promise<void> {
   const { replica, scheduler, successor } = parts;
-  if (replica.status()?.confState.learners.includes(successor) !== true) {
-    await transferToVoter(parts);
-    return;
-  }
-  const deadline = scheduler.now() + PROMOTION_MS;
+  const isLearner = replica.status()?.confState.learners.includes(successor) === true;
+  if (!isLearner) await transferToVoter(parts);
+  const deadline = scheduler.now() + (isLearner ? PROMOTION_MS : TAKEOVER_MS);
   while (scheduler.now() < deadline) {
     const status = replica.status();
     const progress = status?.progress.find(({ id }) => id === successor);

@@ -57,6 +57,44 @@ test("a healthy node is not refused because a new leader has not heard from it y
   }
 });
 
+test.each([50, 100, 150, 200, 300])(
+  "a transfer between nodes that are %i ms apart is reported as done",
+  async (delayMs) => {
+    const at = await open();
+    await at.leadBy("amber");
+    at.network.setFaults({ delayMinMs: delayMs, delayMaxMs: delayMs });
+    await at.advance(10_000);
+    for (const to of ["birch", "cedar", "amber"]) {
+      const { cluster: leader } = at.node(await at.waitForLeader());
+      expect(await at.wait(leader.transfer({ to }))).toBe(to);
+      await at.advance(2000);
+    }
+  },
+);
+
+test("a target that stalls for a second during the transfer still takes over", async () => {
+  const at = await open();
+  await at.leadBy("amber");
+  await at.advance(1000);
+  at.pause("birch");
+  const transfer = at.node("amber").cluster.transfer({ to: "birch" });
+  at.scheduler.setTimeout(() => at.resume("birch"), 1000);
+  expect(await at.wait(transfer)).toBe("birch");
+});
+
+test("a target that stays silent during the transfer is refused, and the leader runs steps again", async () => {
+  const at = await open();
+  await at.leadBy("amber");
+  await at.advance(1000);
+  at.pause("birch");
+  const transfer = at.node("amber").cluster.transfer({ to: "birch" });
+  await expect(at.wait(transfer)).rejects.toMatchObject({ reason: "it did not take over in time" });
+  expect(at.leader).toBe("amber");
+  const run = await at.wait(at.node("amber").startWorkflow("slow", undefined));
+  expect(await at.wait(run.waitForCompletion())).toBe(1);
+  at.resume("birch");
+});
+
 test("a step in flight on the leader finishes first", async () => {
   const at = await open();
   const run = await at.wait(at.node("amber").startWorkflow("slow", undefined));
