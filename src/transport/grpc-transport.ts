@@ -1,5 +1,6 @@
 /** The transport between real nodes, and the Wire below it: gRPC, with or without TLS. */
 
+import type { Server as NetServer, Socket } from "node:net";
 import {
   Client,
   type ClientDuplexStream,
@@ -54,6 +55,8 @@ interface GrpcTransportOptions {
   readonly scheduler?: Scheduler | undefined;
   /** Random numbers for the jitter of redials. @defaultValue seeded from the clock */
   readonly random?: Random | undefined;
+  /** When aborted, the transport stops listening and destroys its accepted connections synchronously. */
+  readonly abortSignal?: AbortSignal | undefined;
 }
 
 /**
@@ -76,6 +79,7 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
     tls: tls ?? null,
     compression,
   });
+  options.abortSignal?.addEventListener("abort", () => wire.stopServer(), { once: true });
   // Imported dynamically to get a separate file in the bundle: a custom network needs it without gRPC.
   const { openWireTransport } = await import("./node-transport.ts");
   return openWireTransport({ ...options, wire });
@@ -90,6 +94,7 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
 //   disabled.
 // - Its backoff would delay redials, so a failed connection is discarded.
 // - A status may arrive before the last messages are read, so it is handled one turn later.
+// - Without channelz, `forceShutdown()` leaves accepted connections open, so the wire tracks their sockets and destroys them.
 
 /** Options of a wire over gRPC. */
 interface GrpcWireOptions {
@@ -120,6 +125,8 @@ export class GrpcWire implements Wire {
   readonly #connections = new Set<GrpcConnection>();
   /** Streams that other nodes opened. */
   readonly #served = new Set<WireStream>();
+  /** Connections that other nodes opened. */
+  readonly #sockets = new Set<Socket>();
   #server: Server | null = null;
   #isClosed = false;
 
@@ -163,9 +170,22 @@ export class GrpcWire implements Wire {
         else reject(new ListenFailedError({ address, reason: error.message }, { cause: error }));
       });
     });
-    if (this.#isClosed) server.forceShutdown();
+    for (const listener of listenersOf(server)) {
+      listener.on("connection", (socket: Socket) => {
+        this.#sockets.add(socket);
+        socket.once("close", () => this.#sockets.delete(socket));
+      });
+    }
     this.#server = server;
+    if (this.#isClosed) this.stopServer();
     return formatAddress({ host, port: bound });
+  }
+
+  /** Stops listening and destroys the accepted connections. Nothing is read from them after it returns. */
+  stopServer(): void {
+    this.#server?.forceShutdown();
+    this.#server = null;
+    for (const socket of this.#sockets) socket.destroy();
   }
 
   connect(address: string): WireConnection {
@@ -203,16 +223,13 @@ export class GrpcWire implements Wire {
     this.#isClosed = true;
     this.#credentials.close();
     for (const connection of this.#connections) connection.close();
-    // On shutdown the library leaves connections half open, and their clients are not notified. So cancel each stream.
     for (const stream of this.#served) stream.cancel();
-    await new Promise<void>((resolve) => {
-      setImmediate(resolve);
-    });
-    this.#server?.forceShutdown();
+    // HTTP/2 sends the last responses in the next turn, and their statuses in the turn after it.
+    await nextTurn();
+    await nextTurn();
+    this.stopServer();
     // Sockets close one turn later.
-    await new Promise<void>((resolve) => {
-      setImmediate(resolve);
-    });
+    await nextTurn();
   }
 
   #commonOptions(): Record<string, number> {
@@ -227,6 +244,17 @@ export class GrpcWire implements Wire {
       "grpc.enable_channelz": 0,
     };
   }
+}
+
+/** Returns the listening servers, one for each bound address. The library keeps them in a private field; its version is pinned. */
+function listenersOf(server: Server): Iterable<NetServer> {
+  return (Reflect.get(server, "http2Servers") as Map<NetServer, unknown>).keys();
+}
+
+function nextTurn(): Promise<void> {
+  return new Promise((resolve) => {
+    setImmediate(resolve);
+  });
 }
 
 interface ConnectionParts {

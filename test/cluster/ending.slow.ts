@@ -1,8 +1,22 @@
-/** Goal: a process ends by itself when its nodes are closed. Method: a real process, real connections, some of which failed at first. */
+/**
+ * Goal: a process with cluster nodes ends as requested, whatever its peers do. Method: real processes and real connections, which fail at
+ * first or keep opening streams.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
+import { type ClientHttp2Session, connect } from "node:http2";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
+
+/** Processes for each way to end. The end must fall into the read of a new stream, which only some of them hit. */
+const PROCESSES = IS_FULL ? 40 : 6;
+const CONNECTIONS = 8;
+const STREAMS_AT_ONCE = 8;
 
 test("a process exits by itself once its nodes are closed", async () => {
   const script = fileURLToPath(new URL("./ending-child.ts", import.meta.url));
@@ -19,3 +33,49 @@ test("a process exits by itself once its nodes are closed", async () => {
   const [code] = await once(child, "exit");
   expect({ code, said }).toEqual({ code: 0, said: "closed after 7\n" });
 }, 60_000);
+
+/** Opens a stream whose headers and data arrive together, and another whenever one closes. */
+function keepCalling(session: ClientHttp2Session, onAnswer: () => void): void {
+  if (session.destroyed || session.closed) return;
+  const stream = session.request({
+    ":method": "POST",
+    ":path": "/raftwork.Transport/Call",
+    "content-type": "application/grpc",
+  });
+  stream.on("error", () => {}).once("response", onAnswer);
+  stream.once("close", () => keepCalling(session, onAnswer));
+  // A gRPC message of one byte.
+  stream.resume().end(Uint8Array.of(0, 0, 0, 0, 1, 0));
+}
+
+test.each([
+  { way: "close", host: "inline", code: 0, processes: 1 },
+  { way: "close", host: "thread", code: 0, processes: PROCESSES },
+  { way: "exit", host: "thread", code: 0, processes: PROCESSES },
+  { way: "throw", host: "thread", code: 1, processes: PROCESSES },
+])(
+  "a process whose peers keep opening streams exits as requested ($way, $host)",
+  async ({ way, host, code, processes }) => {
+    const script = fileURLToPath(new URL("./ending-busy.mjs", import.meta.url));
+    const directory = await mkdtemp(join(tmpdir(), "raftwork-ending-"));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    for (let count = 0; count < processes; count += 1) {
+      const child = spawn(process.execPath, [script, way, join(directory, `${count}`), host]);
+      onTestFinished(() => void child.kill("SIGKILL"));
+      const [closed, stderr] = [once(child, "close"), textOf(child.stderr)];
+      const [address] = await once(child.stdout, "data");
+      let answers = 0;
+      const onAnswer = (): void => {
+        answers += 1;
+        if (answers === 2 * CONNECTIONS * STREAMS_AT_ONCE) child.stdin.end("end");
+      };
+      for (let at = 0; at < CONNECTIONS; at += 1) {
+        const session = connect(`http://${address}`).on("error", () => {});
+        onTestFinished(() => session.destroy());
+        for (let stream = 0; stream < STREAMS_AT_ONCE; stream += 1) keepCalling(session, onAnswer);
+      }
+      expect(await closed, await stderr).toEqual([code, null]);
+    }
+  },
+  600_000,
+);

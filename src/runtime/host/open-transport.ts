@@ -10,6 +10,8 @@ export interface TransportParts {
   readonly nodeId: string;
   readonly logger: Logger;
   readonly limits: ReplicaLimits | undefined;
+  /** When aborted, a gRPC transport stops listening and destroys its accepted connections. */
+  readonly abortSignal?: AbortSignal;
 }
 
 /** Opens the transport; returns undefined without a cluster. @throws {InvalidArgumentError} for unusable TLS files. */
@@ -18,6 +20,7 @@ export async function openTransport({
   nodeId,
   logger,
   limits,
+  abortSignal,
 }: TransportParts): Promise<NodeHostOptions["cluster"]> {
   if (cluster === null) return undefined;
   const { ClusterNode } = await import("../../cluster/cluster-node.ts");
@@ -36,6 +39,7 @@ export async function openTransport({
     logger,
     tls,
     compression,
+    abortSignal,
     settings: { frameBytesMax },
   });
   return { ClusterNode, transport, options: cluster.options };

@@ -1,6 +1,6 @@
 /**
  * ThreadCells is the shared memory that the Raft host's thread and the main thread read without waiting for a message: the log clock, the
- * leader lease, the contention, and the main thread's heartbeat.
+ * leader lease, the contention, the main thread's heartbeat, and whether the host's thread is safe to terminate.
  *
  * Invariant: each cell is written atomically by one thread and read by the other.
  */
@@ -12,7 +12,9 @@ const LEASE = 1;
 const ALIVE = 2;
 /** 1 while the threads wait for processors. Written by the host's thread. */
 const CONTENDED = 3;
-const CELLS = 4;
+/** 1 once the host's thread has destroyed its accepted connections. Written by the host's thread. */
+const DISCONNECTED = 4;
+const CELLS = 5;
 const CELL_BYTES = 8;
 /** Cells hold whole microseconds. */
 const PER_MS = 1000;
@@ -83,6 +85,17 @@ export class ThreadCells {
   /** Returns the time since the main thread's last heartbeat, in ms. */
   unresponsiveForMs(): number {
     return Math.max(0, this.#now() - this.#get(ALIVE));
+  }
+
+  /** Records that the host's thread has destroyed its accepted connections. */
+  disconnected(): void {
+    Atomics.store(this.#cells, DISCONNECTED, 1n);
+    Atomics.notify(this.#cells, DISCONNECTED);
+  }
+
+  /** Blocks until the host's thread has called `disconnected()`, or the timeout has passed. */
+  waitUntilDisconnected(timeoutMs: number): void {
+    Atomics.wait(this.#cells, DISCONNECTED, 0n, timeoutMs);
   }
 
   #put(cell: number, ms: number): void {

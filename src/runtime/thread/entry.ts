@@ -28,7 +28,21 @@ import { ThreadServer } from "./server.ts";
 const LINGER_MS = 0.6;
 
 const data = workerData as ThreadData;
+const cells = new ThreadCells(processClock(), data.cells);
+const ending = new AbortController();
 let server: ThreadServer | null = null;
+
+/**
+ * Destroys the accepted connections, which must precede every end of this thread. Node.js aborts the process if a worker reads a new
+ * HTTP/2 stream while it is being terminated: https://github.com/nodejs/node/issues/38418.
+ */
+function disconnect(): void {
+  ending.abort();
+  cells.disconnected();
+}
+
+// Emitted after an uncaught error in this thread, but not when another thread terminates it.
+process.once("exit", disconnect);
 
 /** Returns the server, which exists once the host is open. */
 function openServer(): ThreadServer {
@@ -52,7 +66,13 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
   });
   let transport: Awaited<ReturnType<typeof openTransport>>;
   try {
-    transport = await openTransport({ cluster, nodeId, logger, limits });
+    transport = await openTransport({
+      cluster,
+      nodeId,
+      logger,
+      limits,
+      abortSignal: ending.signal,
+    });
   } catch (error) {
     await backend.close();
     throw error;
@@ -80,7 +100,6 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
     onWorked: () => server?.refresh(),
   });
   if (host.encryption !== null) channel.post("keyUsage", host.encryption.usage);
-  const cells = new ThreadCells(processClock(), data.cells);
   const watch = new HostWatch({
     unresponsiveForMs: () => cells.unresponsiveForMs(),
     timeoutMs: data.watchdogMs,
@@ -151,6 +170,7 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
     fail: (body) => {
       openServer().posts.fail(body);
     },
+    exiting: disconnect,
   },
   calls: {
     open,
@@ -168,6 +188,9 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
     figures: (body, signal) => openServer().calls.figures(body, signal),
     transferToVoter: (body, signal) => openServer().calls.transferToVoter(body, signal),
     stop: (body, signal) => openServer().calls.stop(body, signal),
-    end: (body, signal) => openServer().calls.end(body, signal),
+    end: (body, signal) => {
+      disconnect();
+      return openServer().calls.end(body, signal);
+    },
   },
 });

@@ -27,6 +27,17 @@ import { decodeToMain, encodeToHost, RingPort, ThreadRing } from "./ring.ts";
 
 /** A quarter of V8's default, which saves 24 MB. Few objects of the thread survive, so collections still take about 2 % of its time. */
 const YOUNG_GENERATION_MEBIBYTES = 12;
+/** How long the exit of the process waits for a thread to destroy its connections, in ms. It takes one turn of the thread's event loop. */
+const DISCONNECT_TIMEOUT_MS = 1000;
+
+/** The running threads of cluster nodes. They share one listener, because Node.js warns of more than ten. */
+const clusterThreads = new Set<HostThread>();
+
+/** Called at process exit, which then terminates all threads; see `disconnect` in entry.ts. */
+function disconnectThreads(): void {
+  for (const { channel } of clusterThreads) channel.post("exiting", null);
+  for (const { cells } of clusterThreads) cells.waitUntilDisconnected(DISCONNECT_TIMEOUT_MS);
+}
 
 /** The `workerData` of the thread. */
 export interface ThreadData {
@@ -137,6 +148,9 @@ export class HostThread {
       const cause = new Error("the Raft thread exited unexpectedly");
       this.#onExit(new RuntimeClosedError({ cause }));
     });
+    if (cluster === null) return;
+    if (clusterThreads.size === 0) process.on("exit", disconnectThreads);
+    clusterThreads.add(this);
   }
 
   /** True once the thread has exited or failed. */
@@ -163,6 +177,8 @@ export class HostThread {
   #onExit(error: unknown): void {
     if (this.#hasExited) return;
     this.#hasExited = true;
+    clusterThreads.delete(this);
+    if (clusterThreads.size === 0) process.off("exit", disconnectThreads);
     this.channel.end(error instanceof Error ? error : new RuntimeClosedError({ cause: error }));
     if (!this.#isEnding) this.#options.onFatal(error);
   }

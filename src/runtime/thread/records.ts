@@ -83,6 +83,8 @@ export interface ToHost {
     readonly publish: null;
     readonly closing: null;
     readonly fail: Failure;
+    /** The process is exiting. The main thread blocks until the host's thread sets `ThreadCells.disconnected()`. */
+    readonly exiting: null;
   };
   readonly calls: {
     /** The keys are undefined without encryption. */

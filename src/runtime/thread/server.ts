@@ -43,7 +43,7 @@ const AFTER_CALL_MS = 250;
 
 /** Handles the main thread's posts and calls once the host is open. */
 export class ThreadServer implements LogSink {
-  readonly posts: Omit<PostHandlers<ToHost>, "candidates">;
+  readonly posts: Omit<PostHandlers<ToHost>, "candidates" | "exiting">;
   readonly calls: Omit<CallHandlers<ToHost>, "open">;
   readonly #options: ThreadServerOptions;
   readonly #mirror: ThreadMirror;
@@ -123,7 +123,7 @@ export class ThreadServer implements LogSink {
     cells.isContended = host.isContended;
   }
 
-  #makePosts(): Omit<PostHandlers<ToHost>, "candidates"> {
+  #makePosts(): ThreadServer["posts"] {
     const { host, group } = this.#options;
     return {
       propose: (packed) => {
