@@ -31,16 +31,21 @@ export function findRun(
 ): RunView | undefined {
   const active = source.runs.get(workflowId);
   if (active !== undefined && (runNumber ?? active.runNumber) === active.runNumber) {
-    const { historyLength, historyBytes } = active;
-    const name = { workflowId: active.workflowId, runNumber: active.runNumber };
-    return { ...name, ...runningRecord(active), historyLength, historyBytes };
+    return viewOf(active, runningRecord(active), active);
   }
   const name = { workflowId, runNumber: runNumber ?? readHead(source, workflowId).runNumber };
   if (name.runNumber === 0) return undefined;
   const record = readValue(source, runKey(name), decodeRunRecord);
   if (record === undefined) return undefined;
   const historyLength = (record.endSeq ?? -1) + 1;
-  return { ...name, ...record, historyLength, historyBytes: record.historyBytes ?? 0 };
+  return viewOf(name, record, { historyLength, historyBytes: record.historyBytes ?? 0 });
+}
+
+function viewOf(name: RunName, record: RunRecord, size: HistorySize): RunView {
+  const { workflowId, runNumber } = name;
+  const { historyLength, historyBytes } = size;
+  // The literal must not begin with a spread: V8 would then create a new hidden class for each property added to each view.
+  return { workflowId, runNumber, ...record, historyLength, historyBytes };
 }
 
 /** A caller's reference to a run: by number, optionally following continue-as-new. */
