@@ -254,7 +254,7 @@ export class Replica implements ReplicatedLog {
     this.#append(node);
     if (this.#work.isEmpty) return null;
     const work = this.#work.take();
-    return { work, flush: { ...flushOf(this.group, work), toldIndex: this.state.index } };
+    return { work, flush: { toldIndex: this.state.index, ...flushOf(this.group, work) } };
   }
 
   /** Called when the work of a flush is durable. */

@@ -542,7 +542,7 @@ class NodeWrites {
   async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPosition[])[]> {
     const { journal } = this;
     const places = await this.#guarded("a flush", () =>
-      journal.append({ ...flush, saved: this.#saveNumber }),
+      journal.append({ saved: this.#saveNumber, ...flush }),
     );
     this.#keeper?.flushed(journal.number);
     return places;

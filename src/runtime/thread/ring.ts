@@ -220,7 +220,7 @@ export class RingPort implements ChannelPort {
   postMessage(message: unknown, transfer?: readonly TransferListItem[]): void {
     const { port, out } = this.#options;
     const form = out.encode(message);
-    if (form !== null && out.ring.tryWrite({ ...form, order: this.#posted })) {
+    if (form !== null && out.ring.tryWrite({ order: this.#posted, ...form })) {
       this.#written += 1;
       if (out.ring.mustWake()) port.postMessage(null);
       return;
