@@ -34,7 +34,7 @@ let server: ThreadServer | null = null;
 
 /**
  * Destroys the accepted connections, which must precede every end of this thread. Node.js aborts the process if a worker reads a new
- * HTTP/2 stream while it is being terminated: https://github.com/nodejs/node/issues/38418.
+ * HTTP/2 stream while it is being terminated.
  */
 function disconnect(): void {
   ending.abort();
