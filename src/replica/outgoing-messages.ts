@@ -53,6 +53,10 @@ export class OutgoingMessages {
   stop(): void {
     this.#isStopped = true;
     this.#waiting.clear();
+    this.#disarm();
+  }
+
+  #disarm(): void {
     if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
@@ -78,6 +82,8 @@ export class OutgoingMessages {
       send?.(group, needed);
       hasSent = true;
     }
+    // A timer that outlived its notification would cut the wait of the next one short.
+    if (this.#waiting.size === 0) this.#disarm();
     if (hasSent) flushSent?.();
   }
 }

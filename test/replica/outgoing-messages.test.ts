@@ -106,6 +106,21 @@ describe("commit notifications", () => {
     expect(sent).toEqual([news(2, 7)]);
   });
 
+  test("get their full wait after entries have carried an earlier one", async () => {
+    const { outgoing, sent, s } = mailbox(true);
+    outgoing.add(1, [news(2, 7)]);
+    outgoing.leave();
+    await s.run({ untilMs: s.now() + 6 });
+    for (const message of [append(2, 7), news(2, 8, 8)]) {
+      outgoing.add(1, [message]);
+      outgoing.leave();
+    }
+    await s.run({ untilMs: s.now() + 9 });
+    expect(sent).toEqual([append(2, 7)]);
+    await s.run({ untilMs: s.now() + 1 });
+    expect(sent).toEqual([append(2, 7), news(2, 8, 8)]);
+  });
+
   test("are sent along with any other message to any peer", () => {
     const { outgoing, sent } = mailbox();
     outgoing.add(1, [news(2, 7)]);
