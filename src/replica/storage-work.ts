@@ -155,8 +155,8 @@ export class StorageWork {
     this.#confState = confState;
     const { keys, values } = changes;
     invariant(keys.length === values.length, `${keys.length} keys with ${values.length} values`);
-    state.keys = state.keys.concat(keys);
-    state.values = state.values.concat(values);
+    state.keys = state.keys.length === 0 ? keys : state.keys.concat(keys);
+    state.values = state.values.length === 0 ? values : state.values.concat(values);
     for (const value of values) this.#stateBytes += value?.length ?? 0;
   }
 

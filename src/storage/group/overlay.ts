@@ -2,9 +2,8 @@
  * The applied state of a group: unsaved changes layered over the rows on disk. Changes accumulate here until a save takes them, so a key
  * that changes often is written once, with its newest value.
  *
- * Invariants: a change stays until it is visible on disk. The map is ordered by the applied index of each key's last change, so `saved`
- * visits only what it drops. `take` returns everything not taken before. A row of a tail overrides a removal: the owner of a tail only
- * adds rows, so the removed row belonged to an earlier owner of the prefix.
+ * Invariants: a change stays until it is visible on disk. `take` returns everything not taken before. A row of a tail overrides a removal:
+ * the owner of a tail only adds rows, so the removed row belonged to an earlier owner of the prefix.
  */
 import type { MalformedBytesError } from "../../errors/index.ts";
 import type { RowTail } from "../../model/row-tail.ts";
@@ -43,7 +42,8 @@ interface OverlayRow {
 /** The applied state: unsaved changes over the rows on disk. */
 export class Overlay implements StateReader {
   readonly #disk: StateReader;
-  readonly #changes = new ChurnMap<string, Change>();
+  /** Replaced after each save, which costs less than deleting most of its entries. */
+  #changes = new Map<string, Change>();
   /** Changes that were not taken yet. */
   #untaken: Change[] = [];
   /** Tails by the prefix of their keys. */
@@ -88,12 +88,7 @@ export class Overlay implements StateReader {
         held.set(key, added);
         this.#untaken.push(added);
       } else {
-        if (change.appliedIndex !== appliedIndex) {
-          // The key moves to the end of the map, to keep the order.
-          held.delete(key);
-          held.set(key, change);
-          change.appliedIndex = appliedIndex;
-        }
+        change.appliedIndex = appliedIndex;
         change.value = value;
         if (change.isTaken) {
           change.isTaken = false;
@@ -105,11 +100,15 @@ export class Overlay implements StateReader {
 
   /** Returns all changes not taken yet. Saving them brings the disk to the newest applied index. */
   take(): StateChanges {
+    const changes = this.#untaken;
     const into: { keys: string[]; values: (Uint8Array | null)[] } = { keys: [], values: [] };
-    for (const change of this.#untaken) {
+    into.keys.length = changes.length;
+    into.values.length = changes.length;
+    for (let row = 0; row < changes.length; row += 1) {
+      const change = changes[row] as Change;
       change.isTaken = true;
-      into.keys.push(change.key);
-      into.values.push(change.value);
+      into.keys[row] = change.key;
+      into.values[row] = change.value;
     }
     this.#untaken = [];
     const taken: { tail: RowTail; end: number }[] = [];
@@ -145,10 +144,13 @@ export class Overlay implements StateReader {
         if (tail.isEmpty && this.#tails.get(tail.prefix) === tail) this.#tails.delete(tail.prefix);
       }
     }
+    const unsaved = new Map<string, Change>();
     for (const change of this.#changes.values()) {
-      if (change.appliedIndex > appliedIndex) return;
-      this.#changes.delete(change.key);
+      if (change.appliedIndex > appliedIndex) unsaved.set(change.key, change);
+      // A change that has reached the old generation would keep its value's slab alive until a full collection.
+      else change.value = null;
     }
+    this.#changes = unsaved;
   }
 
   get(key: string): Uint8Array | undefined {

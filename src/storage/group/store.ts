@@ -255,8 +255,8 @@ export class GroupStore implements LogStorage {
     const { hardState, toldIndex, origin, entries } = part;
     this.#hardState = hardState;
     this.#toldIndex = toldIndex;
-    // Only followers need applied entries. Cached, they would reach the old generation.
-    if (isAlone(this.#record.confState)) this.#cache.trimThrough(toldIndex);
+    // Applied entries would reach the old generation. For a lagging follower they are read from the journal.
+    this.#cache.trimThrough(toldIndex);
     if (origin !== null) {
       this.#index = new LogIndex(origin);
       this.#positions = new EntryPositions(origin.index);
@@ -360,9 +360,13 @@ export class GroupStore implements LogStorage {
   ): void {
     const prefix = statePrefix({ group: this.group, generation });
     const { keys, values } = changes;
+    // Growing the arrays once allocates less than pushing each row.
+    const first = rows.keys.length;
+    rows.keys.length += keys.length;
+    rows.values.length += keys.length;
     for (let row = 0; row < keys.length; row += 1) {
-      rows.keys.push(prefix + (keys[row] ?? ""));
-      rows.values.push(values[row] ?? null);
+      rows.keys[first + row] = prefix + (keys[row] ?? "");
+      rows.values[first + row] = values[row] ?? null;
     }
   }
 
