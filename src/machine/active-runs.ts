@@ -106,7 +106,8 @@ export class MachineRun implements ActiveRun, TailOwner {
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
     // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
     // pieces.
-    this.#runId = latin1Of(run.runId, 0, run.runId.length);
+    const { buffer, byteOffset, length } = run.runId;
+    this.#runId = latin1Of(buffer, byteOffset, byteOffset + length);
   }
 
   /** Updates the run count of its definition when the run starts or ends. */

@@ -49,13 +49,14 @@ export function decodeBatch(encoded: Uint8Array): Batch {
   const reader = { bytes: encoded, at: 0 };
   const machineTime = readMachineTime(reader);
   const commands: Uint8Array[] = [];
+  const { buffer, byteOffset } = encoded;
   while (reader.at < encoded.length) {
     if (encoded[reader.at] !== TAG_COMMAND) malformed("tag of a command", `${encoded[reader.at]}`);
     reader.at += 1;
     const length = readVarint(reader, FIELD);
     const end = reader.at + length;
     if (end > encoded.length) malformed(`${length} bytes of a command`, "the end");
-    commands.push(new Uint8Array(encoded.buffer, encoded.byteOffset + reader.at, length));
+    commands.push(new Uint8Array(buffer, byteOffset + reader.at, length));
     reader.at = end;
   }
   return { machineTime, commands };

@@ -52,7 +52,7 @@ export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
  */
 export function decodeCheckpoint(bytes: Uint8Array, from: number, end: number): Checkpoint | null {
   if (bytes[from] !== TAG_CHECKPOINT) return null;
-  const cursor: Cursor = { bytes, at: from, end };
+  const cursor: Cursor = { bytes, buffer: bytes.buffer, at: from, end };
   if (readHead(cursor, TAG_CHECKPOINT) !== end) return null;
   const workflowId = readAscii(cursor, TAG_WORKFLOW_ID);
   if (workflowId === null) return null;
@@ -72,6 +72,8 @@ export function decodeCheckpoint(bytes: Uint8Array, from: number, end: number): 
 /** A read position, and the end of the command. */
 export interface Cursor {
   readonly bytes: Uint8Array;
+  /** The memory of `bytes`. It is read once, because that calls into C++. */
+  readonly buffer: ArrayBufferLike;
   at: number;
   readonly end: number;
 }
@@ -114,7 +116,7 @@ export function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
   const { bytes, at: begin } = cursor;
   cursor.at = end;
   // Never a Buffer, see wire.ts.
-  return new Uint8Array(bytes.buffer, bytes.byteOffset + begin, end - begin);
+  return new Uint8Array(cursor.buffer, bytes.byteOffset + begin, end - begin);
 }
 
 /** Decodes the string in one call: strings concatenated from characters are slow to hash. */
@@ -124,5 +126,5 @@ export function readAscii(cursor: Cursor, tag: number): string | null {
   const { bytes, at: begin } = cursor;
   for (let at = begin; at < end; at += 1) if ((bytes[at] ?? 0) >= 0x80) return null;
   cursor.at = end;
-  return latin1Of(bytes, begin, end);
+  return latin1Of(cursor.buffer, bytes.byteOffset + begin, bytes.byteOffset + end);
 }

@@ -26,11 +26,11 @@ const TAG_RUN_COMPLETE = 0xa2;
 export function decodeUsual(bytes: Uint8Array, from: number, end: number): Command | null {
   const tag = bytes[from];
   if (tag === TAG_RUN_START) {
-    const cursor = { bytes, at: from, end };
+    const cursor = { bytes, buffer: bytes.buffer, at: from, end };
     return readHead(cursor, TAG_RUN_START) === end ? decodeStart(cursor) : null;
   }
   if (tag === TAG_RUN_COMPLETE) {
-    const cursor = { bytes, at: from + 1, end };
+    const cursor = { bytes, buffer: bytes.buffer, at: from + 1, end };
     return readHead(cursor, 1) === end ? decodeComplete(cursor) : null;
   }
   return decodeCheckpoint(bytes, from, end);

@@ -18,9 +18,9 @@ export function varintSize(value: number): number {
 export function writeVarint(target: Uint8Array, offset: number, value: number): number {
   let at = offset;
   let rest = value;
-  // Bit operators would truncate numbers above 2^31, so this divides.
+  // A shift would truncate numbers above 2^31, so this divides.
   while (rest >= 0x80) {
-    target[at] = (rest % 0x80) + 0x80;
+    target[at] = rest | 0x80;
     rest = Math.floor(rest / 0x80);
     at += 1;
   }

@@ -20,13 +20,14 @@ export function ownCopy(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
+/** The method behind `toString("latin1")`. Node.js, Bun and Deno have it, but the types of Node.js omit it. */
+type SlicingBuffer = Buffer & { latin1Slice(begin: number, end: number): string };
+
 /** Returns a string with one character for each of the bytes from `begin` to `end`. */
-export function latin1Of(bytes: Uint8Array, begin: number, end: number): string {
-  const { buffer, byteOffset } = bytes;
+export function latin1Of(buffer: ArrayBufferLike, begin: number, end: number): string {
   // Most bytes were just written, and the slab is a Buffer already.
-  const { slab } = BRIEF;
-  const whole = buffer === slab.buffer ? slab : Buffer.from(buffer);
-  return whole.toString("latin1", byteOffset + begin, byteOffset + end);
+  const whole = buffer === BRIEF.slabMemory ? BRIEF.slab : Buffer.from(buffer);
+  return (whole as SlicingBuffer).latin1Slice(begin, end);
 }
 
 /** Reused for every id. */
@@ -45,6 +46,8 @@ export function hexOfId(id: Uint8Array): string {
  */
 export class SlabWriter {
   slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
+  /** The memory of the slab. Kept because the getter `buffer` of a typed array calls into C++. */
+  slabMemory: ArrayBufferLike = this.slab.buffer;
   /** The buffer that contains the current piece: the slab, or one of its own. */
   buffer: Buffer = this.slab;
   /** Position in the buffer of the next byte. */
@@ -61,6 +64,7 @@ export class SlabWriter {
     } else {
       if (this.#used + size > SLAB_BYTES) {
         this.slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+        this.slabMemory = this.slab.buffer;
         this.#used = 0;
       }
       this.buffer = this.slab;
@@ -99,9 +103,9 @@ export class SlabWriter {
     let { at } = this;
     buffer[at] = tag;
     let rest = value;
-    // Bit operators would truncate numbers above 2^31, so this divides.
+    // A shift would truncate numbers above 2^31, so this divides.
     for (at += 1; rest >= 0x80; at += 1) {
-      buffer[at] = (rest % 0x80) + 0x80;
+      buffer[at] = rest | 0x80;
       rest = Math.floor(rest / 0x80);
     }
     buffer[at] = rest;
@@ -125,6 +129,7 @@ export class SlabWriter {
     if (this.at !== begin + this.#size) {
       throw new InvariantError(`${this.at - begin} of ${this.#size} bytes were written`);
     }
+    if (buffer === this.slab) return new Uint8Array(this.slabMemory, begin, this.#size);
     // A large buffer must not stay in memory until the next piece.
     this.buffer = this.slab;
     return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.#size);
