@@ -30,6 +30,7 @@ import { ChurnMap, ChurnSet } from "../util/churn-map.ts";
 import { latin1Of } from "../util/slab.ts";
 import type { ActiveRun, PendingOperation } from "./effects.ts";
 import { Queues } from "./queues.ts";
+import { SavedEvents } from "./saved-events.ts";
 
 export type { PendingOperation, StepProgress } from "./effects.ts";
 
@@ -238,6 +239,7 @@ export class ActiveRuns {
   readonly troubled: TroubledRuns = new TroubledRuns();
   readonly queues: Queues = new Queues();
   readonly debounced: DebouncedRuns<MachineRun> = new DebouncedRuns();
+  readonly savedEvents: SavedEvents = new SavedEvents();
   /** True if the state is known to have the fence rows (see starts.ts). */
   areFenced = false;
   readonly #byWorkflowId = new ChurnMap<string, MachineRun>();

@@ -276,6 +276,7 @@ export class Machine {
     };
     this.#isApplying = true;
     this.#machineTime = machineTime;
+    this.#runs.savedEvents.maybeExpire(machineTime);
     const changes = new BatchChanges(this.#state, before);
     for (const entry of entries) changes.results.push(this.#applyCommand(entry, changes));
     this.#endedRuns = changes.endedRuns;

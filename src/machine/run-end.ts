@@ -34,7 +34,8 @@ export function endRun(
   const { startedAt, historyBytes } = run;
   const closedAt = changes.machineTime;
   const isPacked = isShort(run, closedAt);
-  if (isPacked) pack(run, changes);
+  const cached = changes.runs.savedEvents.take(run);
+  if (isPacked) pack(run, changes, cached);
   else spill(run, changes);
   const ended = { status, closedAt, endSeq: event.seq, historyBytes, isPacked };
   const runId = entry.command.type === "RunComplete" ? entry.command.runId : run.runId;
@@ -59,13 +60,13 @@ function isShort({ lastSeq, historyBytes, startedAt }: MachineRun, closedAt: num
   );
 }
 
-/** Stores the whole history under the key of its last event. */
-function pack(run: MachineRun, changes: BatchChanges): void {
+/** Stores the whole history under the key of its last event. `cached` has its first events. */
+function pack(run: MachineRun, changes: BatchChanges, cached?: readonly Uint8Array[]): void {
   const { tail, lastSeq } = run;
   invariant(tail !== null, "the last event of a run is not on disk yet");
   const records: Uint8Array[] = [];
   for (let seq = 0; seq <= lastSeq; seq += 1) {
-    const record = tail.row(seq) ?? changes.get(historyKey(run, seq));
+    const record = cached?.[seq] ?? tail.row(seq) ?? changes.get(historyKey(run, seq));
     if (record === undefined)
       throw new InvariantError(`event ${seq} of ${run.workflowId} is missing`);
     records.push(record);

@@ -70,7 +70,8 @@ export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges
 }
 
 function newTail(run: MachineRun, changes: BatchChanges): RowTail {
-  const tail = new RowTail(run, { prefix: historyPrefix(run), first: run.lastSeq });
+  const listener = changes.runs.savedEvents;
+  const tail = new RowTail(run, { prefix: historyPrefix(run), first: run.lastSeq, listener });
   run.tail = tail;
   changes.registerTail(tail);
   return tail;

@@ -13,22 +13,33 @@ export interface TailOwner {
   tail: RowTail | null;
 }
 
+/** Receives the rows from number 0 on when a tail releases them. */
+export interface TailListener {
+  firstRowsSaved(owner: TailOwner, rows: readonly Uint8Array[]): void;
+}
+
+interface RowTailOptions {
+  readonly prefix: string;
+  /** Number of the first row. */
+  readonly first: number;
+  readonly listener?: TailListener;
+}
+
 /** The unsaved rows at the end of a sequence. */
 export class RowTail {
   /** Prefix of the keys; an ordered number follows. */
   readonly prefix: string;
   readonly #owner: TailOwner;
+  readonly #listener: TailListener | undefined;
   /** Number of the first row that is held. */
   #first: number;
   #rows: Uint8Array[] = [];
   /** Number of the first row not yet taken for saving. */
   #untaken: number;
 
-  constructor(
-    owner: TailOwner,
-    { prefix, first }: { readonly prefix: string; readonly first: number },
-  ) {
+  constructor(owner: TailOwner, { prefix, first, listener }: RowTailOptions) {
     this.#owner = owner;
+    this.#listener = listener;
     this.prefix = prefix;
     this.#first = first;
     this.#untaken = first;
@@ -80,7 +91,9 @@ export class RowTail {
   saved(number: number): void {
     const count = number - this.#first;
     if (count <= 0) return;
-    this.#rows.splice(0, count);
+    const rows = this.#rows.splice(0, count);
+    // A dropped tail has no rows.
+    if (this.#first === 0 && rows.length > 0) this.#listener?.firstRowsSaved(this.#owner, rows);
     this.#first = number;
     if (this.isEmpty) this.#leave();
   }
