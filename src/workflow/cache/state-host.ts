@@ -371,14 +371,15 @@ export class StateHost implements LogSink {
 // The longer it waits, the less there is to write: a run that starts and ends in the meantime leaves only its result and one history row.
 // Unsaved changes cost memory, and time at the next start, when they are applied again.
 
-/** A save is due at this many changed rows. */
-const ROWS_MAX = 4096;
-/** A save is due at this many bytes of applied commands. */
-const BYTES_MAX = 2 * 1024 * 1024;
+/**
+ * A save is due at this many changed rows, or bytes of applied commands. With more rows, they survive two collections of the young
+ * generation, and a busy node takes up to 40 MB more.
+ */
+const LIMITS = { rows: 1024, bytes: 2 * 1024 * 1024 };
+/** The limits while a save is in flight. */
+const BACKLOG_LIMITS = { rows: 16_384, bytes: 8 * 1024 * 1024 };
 /** Default for the longest delay before a save, in ms. */
 const WAIT_MS = 100;
-/** Factor on the row and byte limits while a save is in flight. */
-const BACKLOG = 4;
 
 interface SavePaceOptions {
   /** State through this index is on disk. */
@@ -417,8 +418,8 @@ export class SavePace {
     if (this.#isRequested || this.#isEnding) return true;
     const isInProgress = this.#savedIndex < this.#submittedIndex;
     if (this.#isOverdue && !isInProgress) return true;
-    const times = isInProgress ? BACKLOG : 1;
-    return this.#bytes >= times * BYTES_MAX || this.#options.untaken() >= times * ROWS_MAX;
+    const { rows, bytes } = isInProgress ? BACKLOG_LIMITS : LIMITS;
+    return this.#bytes >= bytes || this.#options.untaken() >= rows;
   }
 
   /** Records an applied batch and its size. */

@@ -28,12 +28,12 @@ function makePace(appliedIndex = 5): {
 }
 
 describe("a save is due", () => {
-  test("when 4,096 rows have changed, or 2 MiB of commands were applied", () => {
+  test("when 1,024 rows have changed, or 2 MiB of commands were applied", () => {
     const { pace, rows } = makePace();
-    rows.count = 4095;
+    rows.count = 1023;
     pace.applied(6, 2 * MIB - 1);
     expect(pace.isDue).toBe(false);
-    rows.count = 4096;
+    rows.count = 1024;
     expect(pace.isDue).toBe(true);
     rows.count = 0;
     pace.applied(7, 1);
@@ -90,7 +90,7 @@ describe("while a save is in progress", () => {
     expect(pace.isDue).toBe(true);
   });
 
-  test("four times the usual amount triggers another save, which bounds the unsaved changes", () => {
+  test("16,384 changed rows trigger another save, which bounds the unsaved changes", () => {
     const { pace, rows } = makePace();
     rows.count = 4096;
     pace.applied(6, 10);
