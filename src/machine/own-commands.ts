@@ -77,7 +77,7 @@ export function applyToRun(
     case "Checkpoint":
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
-      endWriter(run, command.key, changes);
+      if (run.is("hasStreams")) endWriter(run, command.key, changes);
       return APPLIED;
     case "UpdateCompleted":
       return answerUpdate(run, { ...entry, command }, changes);

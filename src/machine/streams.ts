@@ -115,7 +115,6 @@ export function resetStreams(
 
 /** Called when a step has ended: later writes for it are ignored. */
 export function endWriter(run: MachineRun, key: string, changes: BatchChanges): void {
-  if (!run.is("hasStreams")) return;
   const rowKey = streamWriterKey(run, key);
   const known = readValue(changes, rowKey, STREAM_WRITER_CODEC.decode);
   if (known === undefined) return;

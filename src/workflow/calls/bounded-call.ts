@@ -85,11 +85,16 @@ class Call<T> implements BoundedCall<T> {
     }
     this.#handler = handler;
     if (timeoutMs !== undefined) {
-      this.#timer = scheduler.setTimeout(() => {
-        this.reject(handler.timedOut());
-      }, timeoutMs);
+      this.#timer = scheduler.setTimeout(this.#onTimeout.bind(this), timeoutMs);
     }
-    if (abortSignal === undefined) return;
+    if (abortSignal !== undefined) this.#listen(abortSignal);
+  }
+
+  #onTimeout(): void {
+    this.reject(this.#handler?.timedOut());
+  }
+
+  #listen(abortSignal: AbortSignal): void {
     this.#onAbort = () => {
       this.reject(reasonOf(abortSignal));
     };

@@ -11,6 +11,7 @@ import type { StepWork } from "../execution/operation.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { StepRun, type StepRunHost, type StepRunOptions } from "./step-run.ts";
+import type { StepStreams } from "./step-streams.ts";
 
 /** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
 export type AttemptEnd =
@@ -94,10 +95,13 @@ export class StepAttempt {
     } finally {
       slot.closures -= 1;
     }
-    if (pending === null) {
-      this.#functionEnded({ type: "returned", value: result });
-      return;
-    }
+    if (pending === null) this.#functionEnded({ type: "returned", value: result });
+    else this.#waitFor(pending);
+  }
+
+  // V8 allocates the context of these closures when their function is entered, so they are not in `start`.
+  #waitFor(pending: Promise<unknown>): void {
+    const { slot } = this.#options;
     slot.closures += 1;
     // Use the native `then`, as `await` does: an overridden one may throw or call back twice.
     void Reflect.apply(promiseThen, pending, [
@@ -134,9 +138,8 @@ export class StepAttempt {
     const { work, totalLeftMs: totalMs, scheduler } = this.#options;
     const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
     if (timeoutMs === null && totalTimeoutMs === null && heartbeatMs === null) return;
-    this.#clock = new AttemptClock(scheduler, { timeoutMs, totalMs, heartbeatMs }, (bound) => {
-      this.#outOfTime(bound);
-    });
+    const bounds = { timeoutMs, totalMs, heartbeatMs };
+    this.#clock = new AttemptClock(scheduler, bounds, this.#outOfTime.bind(this));
   }
 
   #outOfTime(bound: ClockBound): void {
@@ -160,10 +163,11 @@ export class StepAttempt {
   /** Waits until the attempt's stream chunks are committed, then reports its result. */
   #functionEnded(end: Exclude<AttemptEnd, { readonly type: "outOfTime" }>): void {
     const { streams } = this.step;
-    if (streams === null || this.#hasEnded) {
-      this.#end(end);
-      return;
-    }
+    if (streams === null || this.#hasEnded) this.#end(end);
+    else this.#endAfter(streams, end);
+  }
+
+  #endAfter(streams: StepStreams, end: AttemptEnd): void {
     void streams.end().then((error) => {
       this.#end(error === null || end.type === "threw" ? end : { type: "threw", error });
     });

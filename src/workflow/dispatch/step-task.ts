@@ -155,8 +155,11 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     }
     if (!this.#host.mayStart(this)) return;
     if (this.#placement !== null && !this.#host.workers.acquire(this.#placement, leftMs)) return;
+    const isNew = known === undefined && !this.#mayHaveStarted && !this.#isNotedNotStarted;
     if (this.#recordedAttempt !== null) this.#run(this.#recordedAttempt);
     else if (this.#newest !== null) this.#recordStart(this.#newest + 1, false);
+    // Most steps have no earlier attempt to recover, and their start needs no record.
+    else if (isNew && !this.#work.settings.isAtMostOnce) this.#run(1);
     else this.#follow(firstAttempt(this.#before(known)));
   }
 

@@ -31,6 +31,9 @@ const NO_EVENTS: RunEvent[] = [];
 
 /** FIFO by seq. */
 export class EventQueue {
+  /** The next event. A live run rarely queues a second one, so it needs no array. */
+  #next: RunEvent | undefined = undefined;
+  /** The events after it, from `#head` on. */
   #events: RunEvent[] = NO_EVENTS;
   #head = 0;
   /** Number of queued events. */
@@ -40,6 +43,7 @@ export class EventQueue {
 
   /** Whether an event of this type is queued. */
   has(type: RunEvent["command"]["type"]): boolean {
+    if (this.#next?.command.type === type) return true;
     return this.#events.some(({ command }, at) => at >= this.#head && command.type === type);
   }
 
@@ -47,25 +51,28 @@ export class EventQueue {
   append(event: RunEvent): void {
     const expected = this.consumedThrough + 1 + this.length;
     if (event.seq !== expected) throw outOfOrder(event, expected);
-    // The first push onto an empty array would allocate 17 slots, and a live run rarely queues a second event.
-    if (this.#events.length === 0) this.#events = [event];
+    if (this.#next === undefined) this.#next = event;
+    else if (this.#events.length === 0) this.#events = [event];
     else this.#events.push(event);
     this.length += 1;
   }
 
   /** Returns the next event without removing it. */
   peek(): RunEvent | undefined {
-    return this.#events[this.#head];
+    return this.#next;
   }
 
   /** Removes and returns the next event. */
   take(): RunEvent {
-    const event = this.#events[this.#head];
+    const event = this.#next;
     if (event === undefined) throw new InvariantError("read from an empty checkpoint queue");
     const expected = this.consumedThrough + 1;
     if (event.seq !== expected) throw outOfOrder(event, expected);
     this.consumedThrough = expected;
     this.length -= 1;
+    this.#next = undefined;
+    if (this.length === 0) return event;
+    this.#next = this.#events[this.#head];
     this.#head += 1;
     if (this.#head === this.#events.length) {
       this.#events = NO_EVENTS;
@@ -79,6 +86,7 @@ export class EventQueue {
 
   /** Drops the queued events. The queue is not used afterwards. */
   clear(): void {
+    this.#next = undefined;
     this.#events = NO_EVENTS;
     this.#head = 0;
     this.length = 0;

@@ -103,9 +103,9 @@ export type StepInterceptor = (stepName: string, fn: StepFn<unknown>) => StepFn<
 /** Applies the interceptor, if there is one, to a step. Returns other operations unchanged. */
 export function intercepted(
   options: OperationOptions,
-  interceptStep: StepInterceptor | undefined,
+  interceptStep: StepInterceptor,
 ): OperationOptions {
   const { work, name } = options;
-  if (interceptStep === undefined || work.type !== "step") return options;
+  if (work.type !== "step") return options;
   return { ...options, work: { ...work, fn: interceptStep(name, work.fn) } };
 }

@@ -399,7 +399,8 @@ export class RunExecutor implements TurnTaker {
 
   /** Creates an operation. In a cancelled scope it is rejected at once. */
   create(options: OperationOptions): Operation {
-    const chosen = intercepted(options, this.settings.interceptStep);
+    const { interceptStep } = this.settings;
+    const chosen = interceptStep === undefined ? options : intercepted(options, interceptStep);
     const operation = new Operation(chosen, this.consumedThrough);
     if (this.#halted) return operation;
     // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.
