@@ -145,7 +145,9 @@ async function digest(): ReturnType<NodeCalls["digest"]> {
     for (const { workflowId, runNumber, status, historyLength } of page.runs) {
       count += 1;
       hash.update(`${workflowId} ${runNumber} ${status} ${historyLength}\n`);
-      for await (const event of runtime.getRun(workflowId, { runNumber }).history()) {
+      // The listing was a linearizable read. Another one for each run would take minutes after W2.
+      const run = runtime.getRun(workflowId, { runNumber });
+      for await (const event of run.history({ consistency: "local" })) {
         events += 1;
         hash.update(`${JSON.stringify(event)}\n`);
       }

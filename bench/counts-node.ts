@@ -19,7 +19,9 @@ export type CountRequest =
   | { readonly type: "start" }
   | { readonly type: "work"; readonly runs: number; readonly steps: number }
   /** Answers with the count. */
-  | { readonly type: "stop" };
+  | { readonly type: "stop" }
+  /** Answers with the bytes of the last count that were allocated inside `startWorkflow`. */
+  | { readonly type: "startBytes" };
 
 const RUNS_AT_ONCE = 64;
 /** Clock time that a commit takes while counting, in ms: that of an idle machine. */
@@ -103,11 +105,15 @@ async function start(): Promise<void> {
   await session.post("HeapProfiler.startSampling", sampling);
 }
 
+let startBytes = 0;
+
 async function stop(): Promise<number> {
   // A linearizable read, so that a follower has applied everything.
   await runtime.countNeedsLook();
   if (unit === "bytes") {
-    return bytesOf((await session.post("HeapProfiler.stopSampling")).profile.head);
+    const { head } = (await session.post("HeapProfiler.stopSampling")).profile;
+    startBytes = startBytesOf(head);
+    return bytesOf(head);
   }
   const { result } = await session.post("Profiler.takePreciseCoverage");
   return result
@@ -120,8 +126,14 @@ function bytesOf({ selfSize, children }: HeapProfiler.SamplingHeapProfileNode): 
   return children.reduce((sum, child) => sum + bytesOf(child), selfSize);
 }
 
+function startBytesOf(node: HeapProfiler.SamplingHeapProfileNode): number {
+  if (node.callFrame.functionName === "startWorkflow") return bytesOf(node);
+  return node.children.reduce((sum, child) => sum + startBytesOf(child), 0);
+}
+
 async function answer(request: CountRequest): Promise<number> {
   if (request.type === "stop") return stop();
+  if (request.type === "startBytes") return startBytes;
   if (request.type === "leads") {
     const { members, leaderNodeId, nodeId } = runtime.cluster.info();
     const voters = members.filter(({ role }) => role === "voter").length;

@@ -81,6 +81,10 @@ async function countOn(children: readonly ChildProcess[], unit: CountUnit): Prom
       });
     }
   }
+  if (unit === "bytes") {
+    const value = Math.round((await send(leader, { type: "startBytes" })) / counted);
+    figures.push({ workload: "counts", nodes, metric: "bytes_per_start_call", value, unit });
+  }
   return figures;
 }
 
