@@ -1,17 +1,17 @@
 /**
- * G1: graphs of ten sequential nodes, 64 graphs at a time, repeated several times; measures node executions per second. G2: one graph that
- * fans out to 1,000 nodes and joins them; measures the time from start to end. Each checks the results of all its runs.
+ * G1: graphs of ten sequential nodes, 64 graphs at a time, alternating with the runs of W2; measures node executions per second. G2: one
+ * graph that fans out to 1,000 nodes and joins them; measures the time from start to end. Each checks the results of all its runs.
  */
 import { type AnyWorkflow, defineGraph } from "raftwork";
 import { type Figure, percentile, Samples } from "./figures.ts";
 import type { BenchNode } from "./node.ts";
-import { expectSum, stepResult } from "./programs.ts";
+import { expectSum, STEPS, STEPS_SUM, stepResult } from "./programs.ts";
 
 const G1 = { nodes: 10, atOnce: 64 };
 /** Each cluster node runs the functions of all graphs on the same processors, so a cluster gets fewer graphs to finish soon. */
 const G1_AMOUNTS = {
-  alone: { graphs: 500, rounds: 5, warmUpRounds: 3 },
-  cluster: { graphs: 200, rounds: 3, warmUpRounds: 2 },
+  alone: { runs: 2000, rounds: 9, warmUpRounds: 5 },
+  cluster: { runs: 200, rounds: 3, warmUpRounds: 2 },
 };
 const G2 = { parts: 1000, rounds: 9, warmUpRounds: 3 };
 
@@ -51,22 +51,38 @@ const fan = defineGraph<
 export const graphs: readonly AnyWorkflow[] = [line, fan];
 
 /** Measures G1. */
-export async function measureG1({ runtime, nodes }: BenchNode): Promise<Figure[]> {
-  const amount = nodes > 1 ? G1_AMOUNTS.cluster : G1_AMOUNTS.alone;
-  const round = async (): Promise<void> => {
+export async function measureG1({ runtime, programs, nodes }: BenchNode): Promise<Figure[]> {
+  const { runs, rounds, warmUpRounds } = nodes > 1 ? G1_AMOUNTS.cluster : G1_AMOUNTS.alone;
+  const runsPerSecond = async (runOne: () => Promise<void>): Promise<number> => {
     let started = 0;
     const caller = async (): Promise<void> => {
-      while (started < amount.graphs) {
+      while (started < runs) {
         started += 1;
-        const { count } = await runtime.runWorkflow(line, { initialState: { count: 0 } });
-        expectSum(count, G1.nodes);
+        await runOne();
       }
     };
+    const before = performance.now();
     await Promise.all(Array.from({ length: G1.atOnce }, caller));
+    return (runs / (performance.now() - before)) * 1000;
   };
-  const elapsedMs = await timesOf(round, amount);
-  const value = ((amount.graphs * G1.nodes) / percentile(elapsedMs, 0.5)) * 1000;
-  return [{ workload: "G1", nodes, metric: "executions_per_s", value, unit: "executions/s" }];
+  const runGraph = async (): Promise<void> => {
+    const { count } = await runtime.runWorkflow(line, { initialState: { count: 0 } });
+    expectSum(count, G1.nodes);
+  };
+  const runFunction = async (): Promise<void> => {
+    expectSum(await runtime.runWorkflow(programs.tenSteps), STEPS_SUM);
+  };
+  const executions = new Samples();
+  const steps = new Samples();
+  for (let round = 0; round < warmUpRounds + rounds; round += 1) {
+    executions.add((await runsPerSecond(runGraph)) * G1.nodes);
+    steps.add((await runsPerSecond(runFunction)) * STEPS);
+  }
+  const figure = (name: string, { all }: Samples): Figure => {
+    const value = percentile(all.subarray(warmUpRounds), 0.5);
+    return { workload: "G1", nodes, metric: `${name}_per_s`, value, unit: `${name}/s` };
+  };
+  return [figure("executions", executions), figure("steps", steps)];
 }
 
 /** Measures G2. */
