@@ -7,7 +7,6 @@
 import { NonDeterminismError, RuntimeClosedError } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
-import { heldAt } from "../machine/queues.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { StepReports } from "../model/step-messages.ts";
 import type { Logger } from "../util/logger.ts";
@@ -267,11 +266,8 @@ export class WorkflowEngine implements ExecutorHost {
     this.#dispatcher.startTerm(term, isClusterHeld);
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
-      slot.freshFrom = null;
-      slot.oldThrough = heldAt(slot.run) ?? slot.run.lastSeq;
+      slot.progress.elected(slot.run);
       if (executor === null) continue;
-      executor.lead.dispatchFrom = slot.run.lastSeq;
-      executor.lead.freshFrom = slot.run.lastSeq + 1;
       this.#stepTurn(slot, () => {
         this.#dispatcher.maybeDispatch(slot, executor);
       });
@@ -286,10 +282,7 @@ export class WorkflowEngine implements ExecutorHost {
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       if (executor === null) continue;
-      executor.lead.isLive = false;
-      executor.lead.dispatchFrom = slot.run.lastSeq;
-      // As after a hydration in this term, a value that is in flight must be consumed first, or it would be proposed twice.
-      slot.hydratedIn = this.#dispatcher.term;
+      slot.progress.clusterReleased(slot.run);
       this.#stepTurn(slot, () => {
         this.#dispatcher.maybeDispatch(slot, executor);
       });
@@ -302,8 +295,7 @@ export class WorkflowEngine implements ExecutorHost {
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       if (executor === null) continue;
-      executor.lead.dispatchFrom = null;
-      executor.lead.isLive = false;
+      slot.progress.becomeFollowing();
       // The next leader may answer the marker differently.
       if (executor.hasUnrecordedPatch) this.#cachedRuns.replay(slot, executor);
     }
@@ -404,7 +396,9 @@ export class WorkflowEngine implements ExecutorHost {
   decidePatch({ run, consumedThrough }: RunExecutor, key: string): boolean | null {
     const slot = this.#slots.get(run);
     if (slot === undefined || this.#dispatcher.term === null) return null;
-    return consumedThrough < slot.oldThrough ? null : !isInOldBranch(slot, key);
+    return consumedThrough < slot.progress.maybeDispatchedThrough
+      ? null
+      : !isInOldBranch(slot, key);
   }
 
   answeredWrongly(executor: RunExecutor): void {
@@ -419,10 +413,6 @@ export class WorkflowEngine implements ExecutorHost {
 
   hasClosures(executor: RunExecutor): boolean {
     return (this.#slots.get(executor.run)?.closures ?? 0) > 0;
-  }
-
-  graphCursorOf({ run }: RunExecutor): RunSlot | undefined {
-    return this.#slots.get(run);
   }
 
   loggerOf(executor: RunExecutor): Logger {

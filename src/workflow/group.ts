@@ -27,7 +27,6 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { loadState, StateHost, type StateListener } from "./apply/state-host.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
 import { GroupCalls } from "./calls/calls.ts";
-import { childFork } from "./calls/fork-calls.ts";
 import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
 import { RunReader } from "./calls/run-reader.ts";
@@ -37,7 +36,6 @@ import { GroupTimes } from "./execution/group-times.ts";
 import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 import { BackgroundJobs } from "./jobs/background-jobs.ts";
-import type { ActiveRunSource } from "./leader/dispatcher.ts";
 import { type ProposalOwner, Proposals } from "./leader/proposals.ts";
 import {
   linkWithItself,
@@ -119,43 +117,67 @@ export class WorkflowGroup {
   /** Calls on runs: starts, signals, waits and reads. */
   readonly calls: GroupCalls;
   /** Listeners for all events of runs. */
-  readonly watchers: RunWatchers;
+  readonly watchers: RunWatchers = new RunWatchers();
   /** Reads runs from the state. */
   readonly reader: RunReader;
   /** Timing metrics. */
-  readonly times: GroupTimes;
+  readonly times: GroupTimes = new GroupTimes();
   readonly #engine: WorkflowEngine;
   readonly #host: StateHost;
   readonly #proposals: Proposals;
   readonly #backgroundJobs: BackgroundJobs;
-  readonly #scheduler: Scheduler;
-  readonly #log: ReplicatedLog;
+  readonly #missedEnds: MissedEnds;
+  readonly #options: WorkflowGroupOptions;
   #opened: Promise<void> = Promise.resolve();
+  #isHoldLogged = false;
 
-  private constructor(parts: {
-    calls: GroupCalls;
-    watchers: RunWatchers;
-    reader: RunReader;
-    times: GroupTimes;
-    engine: WorkflowEngine;
-    host: StateHost;
-    proposals: Proposals;
-    backgroundJobs: BackgroundJobs;
-    scheduler: Scheduler;
-    log: ReplicatedLog;
-  }) {
-    this.calls = parts.calls;
-    this.watchers = parts.watchers;
-    this.reader = parts.reader;
-    this.times = parts.times;
-    this.#engine = parts.engine;
-    this.#host = parts.host;
-    this.#proposals = parts.proposals;
-    this.#backgroundJobs = parts.backgroundJobs;
+  /** Creates the parts from the bottom up. Events travel upwards through the two listeners. */
+  private constructor(options: WorkflowGroupOptions, machine: Machine, overlay: Overlay) {
+    const { log, scheduler, nodeIdOf, link = null } = options;
+    this.#options = options;
+    const levels = options.commandLevels;
+    this.#proposals = new Proposals({ log, scheduler, levels, times: this.times });
+    const { members } = machine.members();
+    // Holds until `knownToAll` is called again. A single node has no other members to consider.
+    if (link !== null && members.length > 0) this.#proposals.knownToAll(levelOfAll(members));
+    const host = new StateHost({
+      log,
+      machine,
+      overlay,
+      proposals: this.#proposals,
+      scheduler: options.housekeeping,
+      saveWaitMs: options.saveWaitMs,
+      listener: this.#stateListener(),
+      onFatal: options.onFatal,
+    });
+    this.#host = host;
+    const listener = this.#engineListener();
+    this.#engine = this.#createEngine(listener);
+    this.reader = new RunReader({
+      group: log.group,
+      host,
+      runStatus: this.#engine.runStatus,
+      scheduler,
+      leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
+    });
+    this.#missedEnds = new MissedEnds({ host, reader: this.reader, listener });
+    this.calls = this.#createCalls();
+    this.#backgroundJobs = new BackgroundJobs({
+      state: overlay,
+      machine: () => host.machine,
+      proposals: this.#proposals,
+      registry: options.registry,
+      retention: options.retention,
+      ids: options.ids,
+      scheduler,
+      housekeeping: options.housekeeping,
+      machineTimeNow: () => log.machineTimeNow(),
+      term: () => host.dispatchTerm,
+      onError: options.onFatal,
+    });
+    this.watchers.add(this.calls);
     this.watchers.add(this.#backgroundJobs.starts);
     this.watchers.add(this.#backgroundJobs.schedules);
-    this.#scheduler = parts.scheduler;
-    this.#log = parts.log;
   }
 
   /**
@@ -164,71 +186,12 @@ export class WorkflowGroup {
    * @throws {StorageCorruptedError} when the state cannot be read.
    */
   static async open(options: WorkflowGroupOptions): Promise<WorkflowGroup> {
-    const { log, scheduler, listener, nodeIdOf, settings } = options;
+    const { log } = options;
     const overlay = new Overlay(log.diskState);
     const machine = new Machine({ group: log.group, state: overlay });
     await loadState(machine, log.diskState);
-    const times = new GroupTimes();
-    const proposals = makeProposals(options, { machine, times });
-    const watchers = new RunWatchers();
-    const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
-    const all = { ...listener, runEnded, ...internalListener(options.logger, () => parts) };
-    const events: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(all);
-    const engine: WorkflowEngine = new WorkflowEngine({
-      ...options,
-      guard: options.guard ?? noGuard,
-      state: overlay,
-      runs: activeRunsOf(() => host),
-      proposals,
-      times,
-      client: options.client ?? noClient,
-      streams: () => calls.streams,
-      childFork: (workflowId) => childFork(workflowId, { ...options, ...settings, host, reader }),
-      knowsWorkflow: (...wanted) => isRegistered(options, host.machine, wanted),
-      listener: events,
-      steps: stepDependencies(options, { host: () => host, endpoint: () => group.steps }),
-    });
-    const host: StateHost = new StateHost({
-      ...options,
-      machine,
-      overlay,
-      proposals,
-      scheduler: options.housekeeping,
-      listener: stateListener(engine, options, () => ({ missed, calls, backgroundJobs, host })),
-      leaderKnown: (known) => {
-        engine.assigned?.ledBy(known);
-        listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
-      },
-    });
-    const leaderNodeId = (): string | null => nodeIdOf(host.leaderReplicaId);
-    const readerOptions = { group: log.group, host, runStatus: engine.runStatus, scheduler };
-    const reader: RunReader = new RunReader({ ...readerOptions, leaderNodeId });
-    const missed: MissedEnds = new MissedEnds({ host, reader, listener: events });
-    const calls: GroupCalls = new GroupCalls({
-      ...options,
-      guard: options.guard ?? noGuard,
-      host,
-      proposals,
-      reader,
-      engine,
-      historyLimits: settings.historyLimits,
-      payloadBytesMax: settings.payloadBytesMax,
-      link: options.link ?? null,
-    });
-    watchers.add(calls);
-    const backgroundJobs: BackgroundJobs = new BackgroundJobs({
-      ...options,
-      state: overlay,
-      machine: () => host.machine,
-      proposals,
-      machineTimeNow: () => log.machineTimeNow(),
-      term: () => host.dispatchTerm,
-      onError: options.onFatal,
-    });
-    const seen = { calls, watchers, reader, times };
-    const parts = { ...seen, engine, host, proposals, backgroundJobs, scheduler, log };
-    const group: WorkflowGroup = new WorkflowGroup(parts);
-    group.#opened = host.open().then(() => backgroundJobs.start());
+    const group = new WorkflowGroup(options, machine, overlay);
+    group.#opened = group.#host.open().then(() => group.#backgroundJobs.start());
     return group;
   }
 
@@ -266,7 +229,7 @@ export class WorkflowGroup {
 
   /** Bytes of commands on their way to the log. */
   get inFlightBytes(): number {
-    return this.#log.inFlightBytes;
+    return this.#options.log.inFlightBytes;
   }
 
   /** Number of cached runs. */
@@ -338,7 +301,7 @@ export class WorkflowGroup {
 
   /** The log clock, in ms. */
   machineTimeNow(): number {
-    return this.#log.machineTimeNow();
+    return this.#options.log.machineTimeNow();
   }
 
   /** Sets the command level that all members support. No command above it is proposed. */
@@ -409,11 +372,11 @@ export class WorkflowGroup {
   /** Resolves with false if `work` has not called back within `limitMs`. */
   #within(limitMs: number, work: (done: () => void) => void): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer: TimerHandle = this.#scheduler.setTimeout(() => {
+      const timer: TimerHandle = this.#options.scheduler.setTimeout(() => {
         resolve(false);
       }, limitMs);
       work(() => {
-        this.#scheduler.clearTimeout(timer);
+        this.#options.scheduler.clearTimeout(timer);
         resolve(true);
       });
     });
@@ -431,117 +394,156 @@ export class WorkflowGroup {
     this.#proposals.close();
     await Promise.all(stopping);
   }
-}
 
-const EMPTY_RESPONSE = new Uint8Array(0);
+  // ---- assembly
 
-/** Passes state changes to the engine and to `others`, which are created later. */
-function stateListener(
-  engine: WorkflowEngine,
-  { listener, logger }: WorkflowGroupOptions,
-  others: () => {
-    readonly missed: MissedEnds;
-    readonly host: StateHost;
-    readonly calls: GroupCalls;
-    readonly backgroundJobs: BackgroundJobs;
-  },
-): StateListener {
-  let isHoldLogged = false;
-  const logHold = (): void => {
-    const { hold } = others().host.machine;
-    if (hold === null || isHoldLogged) return;
-    isHoldLogged = true;
-    logger.warn(
+  #createEngine(listener: EngineListener): WorkflowEngine {
+    const options = this.#options;
+    const host = this.#host;
+    return new WorkflowEngine({
+      nodeId: options.nodeId,
+      log: options.log,
+      state: host.overlay,
+      // A snapshot may replace the machine.
+      runs: {
+        activeRun: (workflowId) => host.machine.activeRun(workflowId),
+        activeRuns: () => host.machine.activeRuns(),
+      },
+      proposals: this.#proposals,
+      registry: options.registry,
+      settings: options.settings,
+      scheduler: options.scheduler,
+      housekeeping: options.housekeeping,
+      random: options.random,
+      logger: options.logger,
+      userLogger: options.userLogger,
+      guard: options.guard ?? noGuard,
+      times: this.times,
+      client: options.client ?? noClient,
+      streams: () => this.calls.streams,
+      childFork: (workflowId) => this.calls.childFork(workflowId),
+      knowsWorkflow: (name, version) => this.#isRegistered(name, version),
+      steps: this.#stepDependencies(),
+      listener,
+      onFatal: options.onFatal,
+    });
+  }
+
+  #createCalls(): GroupCalls {
+    const options = this.#options;
+    const { settings } = options;
+    return new GroupCalls({
+      nodeId: options.nodeId,
+      log: options.log,
+      host: this.#host,
+      proposals: this.#proposals,
+      reader: this.reader,
+      engine: this.#engine,
+      registry: options.registry,
+      settings,
+      historyLimits: settings.historyLimits,
+      payloadBytesMax: settings.payloadBytesMax,
+      inFlightBytesMax: options.inFlightBytesMax,
+      scheduler: options.scheduler,
+      ids: options.ids,
+      logger: options.logger,
+      guard: options.guard ?? noGuard,
+      link: options.link ?? null,
+      dataDir: options.dataDir,
+      commitIndex: options.commitIndex,
+    });
+  }
+
+  /** Returns undefined when there are no other nodes. */
+  #stepDependencies(): StepDependencies | undefined {
+    const { stepLink = null, ids } = this.#options;
+    if (stepLink === null) return undefined;
+    const host = this.#host;
+    const isItself = (replicaId: number): boolean =>
+      host.term !== null && host.leaderReplicaId === replicaId;
+    return {
+      link: linkWithItself(stepLink, isItself, () => this.steps),
+      bootId: ids.id16(),
+      members: () => host.machine.members(),
+      replicaId: () => host.leaderReplicaId,
+      appliedIndex: () => host.appliedIndex,
+      appliedThrough: (index) => host.appliedThrough(index),
+    };
+  }
+
+  /** Passes the changes of the state to the other parts. */
+  #stateListener(): StateListener {
+    const { listener, nodeIdOf } = this.#options;
+    return {
+      applied: (effects) => {
+        this.#engine.applied(effects);
+        this.#backgroundJobs.starts.admitChanged();
+      },
+      leaderKnown: (known) => {
+        this.#engine.assigned?.ledBy(known);
+        listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
+      },
+      leads: (term) => {
+        this.#logHold();
+        this.#engine.leads(term, this.hold !== null);
+        this.#backgroundJobs.leads(term);
+      },
+      lostLeadership: () => {
+        this.#engine.lostLeadership();
+        this.#backgroundJobs.starts.end();
+      },
+      stateReplaced: () => this.#missedEnds.replaced(this.#engine.clear()),
+      opened: () => {
+        listener.membersLoaded?.(this.members());
+        this.#engine.load();
+        this.#logHold();
+      },
+      stateLoaded: () => {
+        this.#engine.load();
+        this.#logHold();
+        this.#missedEnds.loaded((run) => this.calls.waits.forgotten(run));
+        this.calls.stateLoaded();
+      },
+    };
+  }
+
+  /** Passes the events of the engine to the watchers, the other parts and the group's listener. */
+  #engineListener(): EngineListener & Pick<GroupListener, "eventsMissed"> {
+    const { listener, logger } = this.#options;
+    const internal: InternalListener = {
+      endedEarly: (run, progress) => this.calls.queries.emitLastGraphEvents(run, progress),
+      clusterReleased: () => {
+        logger.info({}, "cluster released");
+        this.#backgroundJobs.clusterReleased(() => this.#engine.clusterReleased());
+      },
+      outboxGrew: () => this.#backgroundJobs.checkOutbox(),
+      queueChanged: (name) => this.#backgroundJobs.starts.queueChanged(name),
+      streamsGrew: (run, names) => this.calls.streams.grew(run, names),
+    };
+    const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, this.reader);
+    return this.watchers.before({ ...listener, ...internal, runEnded });
+  }
+
+  #logHold(): void {
+    const { hold } = this;
+    if (hold === null || this.#isHoldLogged) return;
+    this.#isHoldLogged = true;
+    this.#options.logger.warn(
       { backupTime: new Date(hold.backupTime).toISOString() },
       "the cluster was restored from a backup, or copied from another environment, and is held: nothing runs until `raftwork cluster release` or `runtime.cluster.release()`",
     );
-  };
-  const load = (): void => {
-    engine.load();
-    logHold();
-  };
-  return {
-    applied: (effects) => {
-      engine.applied(effects);
-      others().backgroundJobs.starts.admitChanged();
-    },
-    leads: (term) => {
-      logHold();
-      engine.leads(term, others().host.machine.hold !== null);
-      others().backgroundJobs.leads(term);
-    },
-    lostLeadership: () => {
-      engine.lostLeadership();
-      others().backgroundJobs.starts.end();
-    },
-    stateReplaced: () => {
-      others().missed.replaced(engine.clear());
-    },
-    opened: () => {
-      listener.membersLoaded?.(others().host.machine.members());
-      load();
-    },
-    stateLoaded: () => {
-      load();
-      const { missed, calls } = others();
-      missed.loaded((run) => {
-        calls.waits.forgotten(run);
-      });
-      calls.stateLoaded();
-    },
-  };
+  }
+
+  /** Whether this node or another member has this version of a workflow. */
+  #isRegistered(name: string, version: number): boolean {
+    if (this.#options.registry.get(name, version) !== undefined) return true;
+    return this.members().members.some(({ nodeId }) =>
+      isPublished(this.published(nodeId)?.workflows ?? [], { name, version }),
+    );
+  }
 }
 
-/** Whether this node or another member has this version of a workflow. */
-function isRegistered(
-  { registry }: WorkflowGroupOptions,
-  machine: Machine,
-  [name, version]: readonly [name: string, version: number],
-): boolean {
-  if (registry.get(name, version) !== undefined) return true;
-  return machine.members().members.some(({ nodeId }) => {
-    return isPublished(machine.published(nodeId)?.workflows ?? [], { name, version });
-  });
-}
-
-/** Reads active runs from the current machine, which a snapshot may replace. */
-function activeRunsOf(host: () => StateHost): ActiveRunSource {
-  return {
-    activeRun: (workflowId) => host().machine.activeRun(workflowId),
-    activeRuns: () => host().machine.activeRuns(),
-  };
-}
-
-/** Dependencies of steps on other nodes; undefined when there are no other nodes. */
-function stepDependencies(
-  { stepLink, ids }: WorkflowGroupOptions,
-  { host, endpoint }: { readonly host: () => StateHost; readonly endpoint: () => StepEndpoint },
-): StepDependencies | undefined {
-  if (stepLink === null || stepLink === undefined) return undefined;
-  const isItself = (replicaId: number): boolean =>
-    host().term !== null && host().leaderReplicaId === replicaId;
-  return {
-    link: linkWithItself(stepLink, isItself, endpoint),
-    bootId: ids.id16(),
-    members: () => host().machine.members(),
-    replicaId: () => host().leaderReplicaId,
-    appliedIndex: () => host().appliedIndex,
-    appliedThrough: (index) => host().appliedThrough(index),
-  };
-}
-
-/** Creates the proposals of a group, at the command level of its members. */
-function makeProposals(
-  options: WorkflowGroupOptions,
-  { machine, times }: { readonly machine: Machine; readonly times: GroupTimes },
-): Proposals {
-  const { log, scheduler, commandLevels: levels, link = null } = options;
-  const proposals = new Proposals({ log, scheduler, levels, times });
-  const { members } = machine.members();
-  // Holds until `knownToAll` is called again. A single node has no other members to consider.
-  if (link !== null && members.length > 0) proposals.knownToAll(levelOfAll(members));
-  return proposals;
-}
+const EMPTY_RESPONSE = new Uint8Array(0);
 
 /** Stands in for the client when the group was given none. */
 function noClient(): never {
@@ -553,33 +555,3 @@ type InternalListener = Pick<
   EngineListener,
   "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly" | "clusterReleased"
 >;
-
-/** Routes those events to the parts that handle them. */
-function internalListener(
-  logger: Logger,
-  parts: () => {
-    readonly engine: WorkflowEngine;
-    readonly backgroundJobs: BackgroundJobs;
-    readonly calls: Pick<GroupCalls, "streams" | "queries">;
-  },
-): InternalListener {
-  return {
-    endedEarly: (run, cursor) => {
-      parts().calls.queries.emitLastGraphEvents(run, cursor);
-    },
-    clusterReleased: () => {
-      logger.info({}, "cluster released");
-      const { backgroundJobs, engine } = parts();
-      backgroundJobs.clusterReleased(() => engine.clusterReleased());
-    },
-    outboxGrew: () => {
-      parts().backgroundJobs.checkOutbox();
-    },
-    queueChanged: (name) => {
-      parts().backgroundJobs.starts.queueChanged(name);
-    },
-    streamsGrew: (run, names) => {
-      parts().calls.streams.grew(run, names);
-    },
-  };
-}

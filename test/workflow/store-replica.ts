@@ -31,6 +31,7 @@ type Given = AppliedPosition & { readonly changes: StateChanges };
 /** Nothing is dispatched. */
 const IDLE: StateListener = {
   applied: () => {},
+  leaderKnown: () => {},
   leads: () => {},
   lostLeadership: () => {},
   stateReplaced: () => {},
@@ -65,7 +66,6 @@ export class StoreReplica implements ReplicatedLog {
       proposals: new Proposals({ log: this, scheduler }),
       listener: IDLE,
       scheduler,
-      leaderKnown: () => {},
       onFatal: (error) => this.fatal.push(error),
       ...state,
     });

@@ -11,6 +11,7 @@ import type { Logger } from "../../util/logger.ts";
 import type { CachedRuns, RunSlots } from "../cache/cached-runs.ts";
 import type { EngineListener, StepFailed } from "../cache/engine-options.ts";
 import { isParked } from "../cache/eviction.ts";
+import { RunProgress } from "../execution/run-progress.ts";
 import type { Dispatcher } from "../leader/dispatcher.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import type { AssignedSteps } from "../worker/assigned-steps.ts";
@@ -105,19 +106,15 @@ export class AppliedEffects {
       this.#listener.runStarted(run);
       return;
     }
-    const slot = this.#slots.add(run, -1);
     const { command } = event;
     const forkedFrom = command.type === "RunStart" ? command.forkedFrom : undefined;
-    if (forkedFrom !== undefined) {
-      slot.freshFrom = firstOwn(forkedFrom);
-      slot.knownThrough = slot.freshFrom - 1;
-    }
+    const progress =
+      forkedFrom === undefined ? new RunProgress() : RunProgress.forked(firstOwn(forkedFrom));
+    const slot = this.#slots.add(run, progress);
     // A fork already has a history, so it is hydrated like an existing run.
     const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
-    if (executor !== null) {
-      this.#dispatcher.started(executor);
-      executor.append(event);
-    } else if (this.#cachedRuns.definitionOf(slot) === undefined) {
+    if (executor !== null) executor.append(event);
+    else if (this.#cachedRuns.definitionOf(slot) === undefined) {
       const { workflowId, workflowName, workflowVersion } = run;
       this.#logger.warn(
         { workflowId, workflowName, workflowVersion },
@@ -161,7 +158,7 @@ export class AppliedEffects {
     this.#dispatcher.runEnded(effect, slot);
     this.#assigned?.runEnded(run, status);
     if (slot !== undefined) {
-      if (isBehind(slot, effect.event.seq - 1)) this.#listener.endedEarly?.(run, slot);
+      if (isBehind(slot, effect.event.seq - 1)) this.#listener.endedEarly?.(run, slot.progress);
       this.#slots.remove(slot);
       this.#cachedRuns.ended(slot);
       slot.executor?.close(status, effect.event);
@@ -172,8 +169,8 @@ export class AppliedEffects {
 }
 
 /** Returns true if the run's function could, but has not yet, consumed the events through this seq. */
-function isBehind({ executor, knownThrough }: RunSlot, through: number): boolean {
-  if (executor === null) return knownThrough < through;
+function isBehind({ executor, progress }: RunSlot, through: number): boolean {
+  if (executor === null) return progress.seenThrough < through;
   return executor.state !== "blocked" && (executor.consumedThrough < through || executor.isInTurn);
 }
 

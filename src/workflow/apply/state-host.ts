@@ -57,6 +57,8 @@ import type { Proposals } from "../leader/proposals.ts";
 /** Receives the effects of applied batches, and changes of leadership and state. */
 export interface StateListener {
   applied(effects: readonly Effect[]): void;
+  /** The log has reported the leader of a term, and `leaderReplicaId` is updated. */
+  leaderKnown(leader: { term: number; leaderReplicaId: number }): void;
   /** This node leads in `term` and has applied everything before its first entry. */
   leads(term: number): void;
   lostLeadership(): void;
@@ -79,8 +81,6 @@ interface StateHostOptions {
   readonly scheduler: Scheduler;
   /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
-  /** Called when the log reports the leader of a term, after `leaderReplicaId` is updated. */
-  readonly leaderKnown: (leader: { term: number; leaderReplicaId: number }) => void;
   /** Called when an installed state is unreadable or inconsistent: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -103,7 +103,6 @@ export class StateHost implements LogSink {
   readonly #log: ReplicatedLog;
   readonly #proposals: Proposals;
   readonly #listener: StateListener;
-  readonly #leaderKnown: StateHostOptions["leaderKnown"];
   readonly #tasks: TaskGroup;
   #machine: Machine;
   #generation: number;
@@ -132,7 +131,6 @@ export class StateHost implements LogSink {
     this.#log = options.log;
     this.#proposals = options.proposals;
     this.#listener = options.listener;
-    this.#leaderKnown = options.leaderKnown;
     const { appliedIndex, notifiedIndex: toldIndex, generation } = options.log.position;
     this.#appliedIndex = appliedIndex;
     this.#answeredIndex = appliedIndex;
@@ -293,7 +291,7 @@ export class StateHost implements LogSink {
         const { term, leaderReplicaId } = event;
         this.#leaderReplicaId = leaderReplicaId;
         if (leaderReplicaId !== 0) this.#wakeCallers();
-        this.#leaderKnown({ term, leaderReplicaId });
+        this.#listener.leaderKnown({ term, leaderReplicaId });
         return;
       }
       case "snapshotInstalled":

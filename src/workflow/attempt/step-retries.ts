@@ -103,7 +103,7 @@ export type NextAttempt =
   /** Start the first attempt; nothing has to be committed first. */
   | { readonly type: "run" }
   /** Record the start, then run the attempt. `interrupted`: the previous one may have run. */
-  | { readonly type: "announce"; readonly attempt: number; readonly interrupted: boolean }
+  | { readonly type: "recordStart"; readonly attempt: number; readonly interrupted: boolean }
   /** Fail the step because of this many interruptions. */
   | { readonly type: "interrupted"; readonly interruptions: number };
 
@@ -139,11 +139,11 @@ export function firstAttempt(step: StepBefore): NextAttempt {
   const { startedAttempt: started = 0, interruptions = 0 } = known?.progress ?? {};
   if (isAtMostOnce) {
     if (started > 0 || step.mayHaveRunBeforeFork) return { type: "interrupted", interruptions: 1 };
-    return { type: "announce", attempt: 1, interrupted: false };
+    return { type: "recordStart", attempt: 1, interrupted: false };
   }
   if (mayHaveStarted) return after(Math.max(failed + 1, started), interruptions + 1);
   if (isNotedNotStarted || known === undefined) return { type: "run" };
-  return { type: "announce", attempt: failed + 1, interrupted: false };
+  return { type: "recordStart", attempt: failed + 1, interrupted: false };
 }
 
 /**
@@ -155,11 +155,11 @@ export function attemptAfterLoss(
   { attempt, isReleased }: { readonly attempt: number; readonly isReleased: boolean },
 ): NextAttempt {
   if (isAtMostOnce) return { type: "interrupted", interruptions: 1 };
-  if (isReleased) return { type: "announce", attempt: attempt + 1, interrupted: false };
+  if (isReleased) return { type: "recordStart", attempt: attempt + 1, interrupted: false };
   return after(attempt, (known?.progress?.interruptions ?? 0) + 1);
 }
 
 function after(attempt: number, interruptions: number): NextAttempt {
   if (interruptions >= MAXIMUM_INTERRUPTIONS) return { type: "interrupted", interruptions };
-  return { type: "announce", attempt: attempt + 1, interrupted: true };
+  return { type: "recordStart", attempt: attempt + 1, interrupted: true };
 }

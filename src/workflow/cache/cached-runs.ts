@@ -6,7 +6,6 @@
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { heldAt } from "../../machine/queues.ts";
 import { encodeCommand } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodeRunEvents } from "../../model/run-record.ts";
@@ -21,6 +20,7 @@ import { TaskGroup } from "../../util/task-group.ts";
 import { type ExecutorHost, RunExecutor } from "../execution/executor.ts";
 import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
+import { RunProgress } from "../execution/run-progress.ts";
 import type { ActiveRunSource, Dispatcher } from "../leader/dispatcher.ts";
 import { NO_OWNER } from "../leader/proposals.ts";
 import { RunSlot } from "../leader/run-slot.ts";
@@ -93,16 +93,19 @@ export class CachedRuns {
    */
   start(slot: RunSlot): RunExecutor | null {
     const registered = this.definitionOf(slot);
-    const { guard } = this.#options;
+    const { guard, dispatcher } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
-    if (!guard.isRecovering) return this.#executor(slot, registered);
-    this.#recovery ??= this.#crashLoopRecovery();
-    return null;
+    if (guard.isRecovering) {
+      this.#recovery ??= this.#crashLoopRecovery();
+      return null;
+    }
+    slot.progress.started(dispatcher.term !== null);
+    return this.#executor(slot, registered);
   }
 
   /** Hydrates a run, unless it is cached, is being hydrated, or has no definition. */
   hydrate(slot: RunSlot): void {
-    if (slot.executor !== null || slot.later !== null || this.#stopped) return;
+    if (!slot.progress.isEvicted || this.#stopped) return;
     if (this.definitionOf(slot) === undefined) return;
     if (this.#recovery === null) this.#hydrate(slot);
     else this.#recovery.add(slot);
@@ -110,9 +113,8 @@ export class CachedRuns {
 
   /** Like `hydrate`, for any number of runs: they are replayed in order, a few at a time, so that eviction keeps up. */
   hydrateSoon(slot: RunSlot): void {
-    if (slot.executor !== null || slot.later !== null) return;
-    if (this.definitionOf(slot) === undefined) return;
-    slot.needsReplay = true;
+    if (!slot.progress.isEvicted || this.definitionOf(slot) === undefined) return;
+    slot.progress.becomeBacklog();
     this.#toReplay.add(slot);
     this.replayNext();
   }
@@ -128,7 +130,7 @@ export class CachedRuns {
         this.#eviction.left(slot);
         this.#evict(slot);
       }
-      if (slot.needsReplay) this.#toReplay.add(slot);
+      if (slot.progress.state === "backlog") this.#toReplay.add(slot);
     }
     this.replayNext();
   }
@@ -138,7 +140,7 @@ export class CachedRuns {
     while (this.#replays < REPLAYS_MAX && !this.#stopped && !this.#options.dispatcher.isDraining) {
       const slot = this.#toReplay.take();
       if (slot === undefined) return;
-      if (!slot.needsReplay || !this.#options.isActive(slot)) continue;
+      if (slot.progress.state !== "backlog" || !this.#options.isActive(slot)) continue;
       this.hydrate(slot);
       if (slot.isSettled()) continue;
       this.#replays += 1;
@@ -153,8 +155,8 @@ export class CachedRuns {
   retry(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
     if (slot.executor?.state !== "blocked") return;
-    slot.executor.drop();
-    slot.executor = null;
+    dropExecutor(slot);
+    slot.progress.becomeDropped(null);
     this.hydrate(slot);
   }
 
@@ -177,57 +179,42 @@ export class CachedRuns {
   }
 
   #hydrate(slot: RunSlot): void {
-    const { run } = slot;
+    const { run, progress } = slot;
+    const { dispatcher } = this.#options;
     const registered = this.definitionOf(slot);
     if (registered === undefined || slot.executor !== null || this.#stopped) return;
-    slot.needsReplay = false;
     const { workflowId } = run;
     const suspicion = this.#options.guard.suspicionOf(run);
     if (suspicion !== null) {
+      progress.started(false);
       this.#executor(slot, registered).block(new WorkflowStuckError({ workflowId, suspicion }));
       return;
     }
-    slot.later = [];
+    slot.buffered = [];
+    progress.becomeHydrating(run, dispatcher.term !== null);
     const through = run.lastSeq;
-    // An earlier executor may already have been given all existing events.
-    const freshFrom = slot.freshFrom ?? through + 1;
-    slot.freshFrom = null;
-    slot.replayedThrough = through;
-    slot.hydratedIn = this.#options.dispatcher.term;
     const isRequested = (): boolean => !this.#stopped && this.#options.isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
       // Effects follow once the whole batch is in the state, so some of these events may have been read already.
-      const later = (slot.later ?? []).filter(({ seq }) => seq > through);
-      slot.later = null;
-      if (!isRequested()) return;
+      const later = (slot.buffered ?? []).filter(({ seq }) => seq > through);
+      slot.buffered = null;
       const executor = this.#executor(slot, registered);
-      const { term } = this.#options.dispatcher;
-      executor.lead.freshFrom = term === slot.hydratedIn ? freshFrom : run.lastSeq + 1;
-      if (term !== null) executor.lead.dispatchFrom = run.lastSeq;
+      progress.hydrated(run, dispatcher.term !== null);
       for (const event of events) executor.append(event);
       for (const event of later) executor.append(event);
     };
     this.#hydration.read({ run, through, isRequested, onRead });
   }
 
-  /** Passes an event to the run's executor, hydrating the run if needed. */
+  /** Passes an event, such as a signal, to the run's executor. An evicted run is hydrated, which reads the event too. */
   append(slot: RunSlot, event: RunEvent): void {
-    const { executor } = slot;
-    if (slot.later !== null) slot.later.push(event);
+    const { run, executor, progress } = slot;
+    if (slot.buffered !== null) slot.buffered.push(event);
     else if (executor !== null) {
-      // Steps of an earlier executor may have ended meanwhile and must not be dispatched again. So a run that was hydrated in this term
-      // goes live only when it has consumed everything.
-      const { lead } = executor;
-      if (!lead.isLive && lead.dispatchFrom !== null) {
-        if (slot.hydratedIn === this.#options.dispatcher.term) lead.dispatchFrom = event.seq;
-        // A queued fork starts nothing before it has consumed its Admit, and the Cancel that may come with it.
-        else if (event.command.type === "Admit") lead.dispatchFrom = slot.run.lastSeq;
-      }
+      progress.appended(run, event);
       executor.append(event);
     } else {
-      // Hydration reads this event too, and those that arrived while the run was paused.
-      const parkedThrough = slot.needsReplay ? null : slot.run.parkedThrough;
-      slot.freshFrom ??= Math.min(event.seq, (parkedThrough ?? event.seq) + 1);
+      progress.woken(run, event);
       this.hydrate(slot);
     }
   }
@@ -240,15 +227,16 @@ export class CachedRuns {
   /** With `replay: "always"`, discards the executor and replays the whole history. */
   maybeReplay(slot: RunSlot, executor: RunExecutor): void {
     if (this.#options.settings.replay !== "always" || executor.ending !== null) return;
-    if (executor.state !== "idle" || executor.consumedThrough <= slot.replayedThrough) return;
+    if (executor.state !== "idle" || executor.consumedThrough <= slot.progress.hydratedThrough)
+      return;
     this.replay(slot, executor);
   }
 
   /** Discards the executor and replays the whole history. */
   replay(slot: RunSlot, executor: RunExecutor): void {
-    slot.executor = null;
-    slot.freshFrom = executor.consumedThrough + 1;
-    executor.drop();
+    const logFrom = executor.consumedThrough + 1;
+    dropExecutor(slot);
+    slot.progress.becomeDropped(logFrom);
     this.hydrate(slot);
   }
 
@@ -266,8 +254,8 @@ export class CachedRuns {
     this.#toReplay = new Fifo();
     for (const slot of slots) {
       this.#eviction.left(slot);
-      slot.executor?.drop();
-      slot.executor = null;
+      dropExecutor(slot);
+      slot.progress.becomeDropped(null);
     }
   }
 
@@ -280,7 +268,8 @@ export class CachedRuns {
 
   #executor(slot: RunSlot, { fn, steps }: RegisteredWorkflow): RunExecutor {
     const { host } = this.#options;
-    const executor = new RunExecutor({ run: slot.run, runId: slot.runId, fn, host, steps });
+    const { run, runId, progress } = slot;
+    const executor = new RunExecutor({ run, runId, progress, fn, host, steps });
     slot.executor = executor;
     this.#eviction.entered(slot);
     return executor;
@@ -305,27 +294,31 @@ export class CachedRuns {
     const { run, executor } = slot;
     if (executor === null) return;
     const { dispatcher, proposals } = this.#options;
-    slot.needsReplay = !this.#isAnchored(slot);
-    if (slot.needsReplay) dispatcher.backlog.add(slot);
-    slot.executor = null;
-    executor.drop();
+    const isBacklog = !this.#isAnchored(slot);
+    const seq = run.pauseSeq ?? run.lastSeq;
+    if (isBacklog) dispatcher.backlog.add(slot);
+    dropExecutor(slot);
+    if (isBacklog) slot.progress.becomeBacklog();
+    else slot.progress.becomeEvicted(seq);
     for (const task of slot.tasks.values()) task.abandon(EVICTED);
     slot.tasks.clear();
-    if (slot.needsReplay) {
-      // `oldThrough` stays, because no attempt has started that the state does not know.
+    if (isBacklog) {
       slot.releaseRunId();
       return;
     }
     const { workflowId } = run;
-    const seq = run.pauseSeq ?? run.lastSeq;
-    // The slot stays if the run wakes before it is suspended, and a paused run may have an interrupted attempt that only its task knew.
-    slot.oldThrough = seq;
     if (dispatcher.term !== null && !isParked(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
       proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NO_OWNER });
     }
     this.#options.evicted(slot);
   }
+}
+
+function dropExecutor(slot: RunSlot): void {
+  const { executor } = slot;
+  slot.executor = null;
+  executor?.drop();
 }
 
 // Hydration reads the histories of runs for replay, a few at a time.
@@ -505,14 +498,12 @@ export class RunSlots {
     const run = this.active(name);
     if (run === undefined) return undefined;
     // No leader has executed the function beyond the event at which the run was suspended.
-    return this.add(run, run.parkedThrough ?? run.lastSeq);
+    return this.add(run, RunProgress.existing(run, run.parkedThrough ?? run.lastSeq));
   }
 
-  /** Creates the slot of an active run; see {@link RunSlot.oldThrough}. */
-  add(run: ActiveRun, oldThrough: number = run.lastSeq): RunSlot {
-    const slot = new RunSlot(run, oldThrough);
-    // The function of a paused run has not seen the events after the pause.
-    if (oldThrough >= 0) slot.knownThrough = Math.min(oldThrough, heldAt(run) ?? run.lastSeq);
+  /** Creates the slot of an active run; `progress` defaults to that of a run which any leader may have executed. */
+  add(run: ActiveRun, progress: RunProgress = RunProgress.existing(run, run.lastSeq)): RunSlot {
+    const slot = new RunSlot(run, progress);
     this.#byWorkflowId.set(run.workflowId, slot);
     return slot;
   }
@@ -591,7 +582,7 @@ export class CrashLoopRecovery {
       return;
     }
     (this.#options.isAccused(slot.run) ? this.#last : this.#waiting).add(slot);
-    slot.isReturning = true;
+    slot.isRecovering = true;
     if (this.#isRunning) return;
     this.#isRunning = true;
     this.#scheduleNext();
@@ -608,7 +599,7 @@ export class CrashLoopRecovery {
     for (const slot of this.#waiting.size > 0 ? this.#waiting : this.#last) {
       this.#waiting.delete(slot);
       this.#last.delete(slot);
-      slot.isReturning = false;
+      slot.isRecovering = false;
       if (!isActive(slot)) continue;
       hydrating(slot.run);
       this.#current = slot;

@@ -11,10 +11,10 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { StepCalls } from "../attempt/step-run.ts";
 import type { ExecutorSettings } from "../execution/executor.ts";
-import type { GraphEventCursor } from "../execution/graph-host.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
+import type { RunProgress } from "../execution/run-progress.ts";
 import type { DeterminismMismatch } from "../execution/verification.ts";
 import type { ActiveRunSource, DispatcherOptions } from "../leader/dispatcher.ts";
 import type { Proposals } from "../leader/proposals.ts";
@@ -37,7 +37,7 @@ export interface EngineListener {
   eventAppended(run: ActiveRun, event: RunEvent): void;
   runEnded(ended: RunEndedEffect): void;
   /** A run has ended before its function here had consumed the other events. */
-  endedEarly?(run: ActiveRun, cursor: GraphEventCursor): void;
+  endedEarly?(run: ActiveRun, progress: RunProgress): void;
   runBlocked(run: ActiveRun, error: Error): void;
   /** Ended runs have left work in the outbox that affects other runs. */
   outboxGrew(): void;

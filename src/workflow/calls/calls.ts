@@ -41,6 +41,7 @@ import {
   type CallCommand,
   encodeCommand,
   type Outcome,
+  type RunFork,
   type RunStart,
 } from "../../model/command.ts";
 import { TRACE_LEVEL } from "../../model/command-levels.ts";
@@ -80,7 +81,7 @@ import {
   startAnswer,
   waitTimedOut,
 } from "./call-answers.ts";
-import { type ForkCallOptions, forkRun } from "./fork-calls.ts";
+import { childFork, type ForkCallOptions, forkRun } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
 import {
   acceptCall,
@@ -149,6 +150,11 @@ export class GroupCalls implements WorkflowService {
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
     return forkRun({ ...request, target }, bounds, this.#callOptions(bounds));
+  }
+
+  /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
+  childFork(workflowId: string): Promise<RunFork | null> {
+    return childFork(workflowId, this.#options);
   }
 
   signal(target: RunTarget, request: SignalRequest, bounds: CallBounds): Promise<void> {

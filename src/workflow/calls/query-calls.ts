@@ -29,10 +29,11 @@ import type { StateHost } from "../apply/state-host.ts";
 import type { QueryResult, StepsOnNode } from "../cache/run-status.ts";
 import { asActive, EndedRuns, ReplayedRun } from "../execution/ended-runs.ts";
 import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
-import { type GraphEventCursor, hasGraphListener } from "../execution/graph-host.ts";
+import { hasGraphListener } from "../execution/graph-host.ts";
 import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/queries.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
+import type { RunProgress } from "../execution/run-progress.ts";
 import { validateUpdate } from "../execution/updates.ts";
 import { foundRun } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
@@ -211,13 +212,12 @@ export class QueryCalls {
   }
 
   /** Emits the remaining events of a graph that ended before its function here had caught up. Does nothing without a listener. */
-  emitLastGraphEvents(run: ActiveRun, cursor: GraphEventCursor): void {
+  emitLastGraphEvents(run: ActiveRun, progress: RunProgress): void {
     const { registry, settings, host, logger } = this.#options;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition?.input?.["~standard"].vendor !== GRAPH_VENDOR) return;
     if (settings.graphEvents === undefined || !hasGraphListener(settings.graphEvents)) return;
     const name = { workflowId: run.workflowId, runNumber: run.runNumber };
-    const { knownThrough, graphEventCount } = cursor;
     const replay = async (): Promise<void> => {
       await host.loaded();
       const ended = foundRun(host.machine, name);
@@ -228,7 +228,7 @@ export class QueryCalls {
         settings: { ...settings, verifyDeterminism: "off" },
         run: asActive(ended),
         definition,
-        graphCursor: { knownThrough, graphEventCount },
+        progress: progress.forLastGraphEvents(),
       });
       await replayed.feed(events).finally(() => replayed.close());
     };

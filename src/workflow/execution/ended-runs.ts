@@ -10,11 +10,11 @@ import { type Logger, silentLogger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { RunExecutor } from "./executor.ts";
 import type { ExecutorHost, ExecutorSettings } from "./executor-host.ts";
-import type { GraphEventCursor } from "./graph-host.ts";
 import type { RegisteredWorkflow } from "./registry.ts";
 import { watchRejections } from "./rejection-watch.ts";
 import { isRunEnding } from "./run-ending.ts";
 import type { RunGuard } from "./run-guard.ts";
+import { RunProgress } from "./run-progress.ts";
 import { TurnQueue } from "./turn-queue.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
@@ -178,8 +178,8 @@ interface ReplayOptions {
   readonly settings: ExecutorSettings;
   readonly scheduler: Scheduler;
   readonly guard: RunGuard;
-  /** If set, a graph emits the events after it. @defaultValue it emits none */
-  readonly graphCursor?: GraphEventCursor | undefined;
+  /** Decides which events a graph emits. @defaultValue it emits none */
+  readonly progress?: RunProgress | undefined;
 }
 
 const TURN_BUDGET_MS = 5;
@@ -197,13 +197,13 @@ export class ReplayedRun implements ExecutorHost {
   readonly #turns: TurnQueue;
   readonly #delays = new Set<TimerHandle>();
   readonly #stopWatching: () => void;
-  readonly #graphCursor: GraphEventCursor | undefined;
   #through = 0;
   #settled: () => void = () => {};
   #failed: (error: unknown) => void = () => {};
 
-  constructor({ run, definition, settings, scheduler, guard, graphCursor }: ReplayOptions) {
-    this.#graphCursor = graphCursor;
+  constructor(options: ReplayOptions) {
+    const { run, definition, settings, scheduler, guard } = options;
+    const { progress = new RunProgress(-1, Infinity) } = options;
     this.settings = settings;
     this.#scheduler = scheduler;
     this.#turns = new TurnQueue({
@@ -215,7 +215,7 @@ export class ReplayedRun implements ExecutorHost {
       },
     });
     const { fn, steps } = definition;
-    this.executor = new RunExecutor({ run, runId: run.runId, fn, steps, host: this });
+    this.executor = new RunExecutor({ run, runId: run.runId, progress, fn, steps, host: this });
     // Ignore unhandled rejections: the original execution reported them.
     this.#stopWatching = watchRejections(() => this.#turns.current === this.executor);
   }
@@ -283,10 +283,6 @@ export class ReplayedRun implements ExecutorHost {
 
   loggerOf(): Logger {
     return silentLogger;
-  }
-
-  graphCursorOf(): GraphEventCursor | undefined {
-    return this.#graphCursor;
   }
 
   hasClosures(): boolean {

@@ -5,8 +5,9 @@ import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { GraphEventCursor, GraphEventSink } from "./graph-host.ts";
+import type { GraphEventSink } from "./graph-host.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
+import type { RunProgress } from "./run-progress.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
@@ -65,8 +66,6 @@ export interface ExecutorHost {
   loggerOf(executor: RunExecutor): Logger;
   /** True while a step's function of this run is running on this node. */
   hasClosures(executor: RunExecutor): boolean;
-  /** Returns this node's position in the events of a graph run; undefined if the executor must emit none. */
-  graphCursorOf?(executor: RunExecutor): GraphEventCursor | undefined;
   /**
    * Returns the answer to a marker that has no record. Null if this node does not lead, or if an earlier leader may have consumed the next
    * event, and so has passed the marker's place.
@@ -97,6 +96,7 @@ export interface ExecutorOptions {
   readonly run: ActiveRun;
   /** A copy of `run.runId` that the executor may keep. */
   readonly runId: Uint8Array;
+  readonly progress: RunProgress;
   readonly fn: AnyWorkflowFn;
   readonly host: ExecutorHost;
   /** Applies the step defaults of the run's definition. */

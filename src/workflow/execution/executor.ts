@@ -36,6 +36,7 @@ import { hasListener, isUnused, suppressUnhandled, trackListeners } from "./prom
 import { Queries } from "./queries.ts";
 import { Continuation, type FunctionEnding } from "./run-ending.ts";
 import { RunInspector } from "./run-inspector.ts";
+import type { RunProgress } from "./run-progress.ts";
 import type { Scope } from "./scope.ts";
 import { Signals } from "./signals.ts";
 import type { StepOptionsReader } from "./step-options.ts";
@@ -68,7 +69,8 @@ export class RunExecutor implements TurnTaker {
   readonly signals: Signals;
   readonly operations: OperationTable = new OperationTable();
   readonly continuation: Continuation = new Continuation(this);
-  readonly lead: Lead = new Lead();
+  readonly progress: RunProgress;
+  readonly lead: DispatchNotes = new DispatchNotes();
   readonly #host: ExecutorHost;
   readonly #queue = new CheckpointQueue();
   readonly call: FunctionCall;
@@ -102,8 +104,11 @@ export class RunExecutor implements TurnTaker {
   #beforeCancel: Operation[] | null = null;
   watchId = 0;
   #blockedBy: Error | null = null;
+  /** `isLive` when the executor was dropped. Its steps may still run, and log. */
+  #wasLive: boolean | null = null;
 
-  constructor({ run, runId, fn, host, steps }: ExecutorOptions) {
+  constructor({ run, runId, progress, fn, host, steps }: ExecutorOptions) {
+    this.progress = progress;
     this.run = run;
     this.runId = runId;
     this.settings = host.settings;
@@ -147,8 +152,7 @@ export class RunExecutor implements TurnTaker {
 
   /** True if this node leads and the function is not replaying: the run is live, or was hydrated for a new event. */
   get isLive(): boolean {
-    const { isLive, dispatchFrom, freshFrom } = this.lead;
-    return isLive || (dispatchFrom !== null && this.consumedThrough >= freshFrom);
+    return this.#wasLive ?? this.progress.isPastReplay(this.consumedThrough);
   }
 
   /** Logs only while the run is live. */
@@ -221,9 +225,8 @@ export class RunExecutor implements TurnTaker {
    * for a halted executor: it has forgotten its operations, but their records in the state may still be needed.
    */
   get mayDispatch(): boolean {
-    const { isLive, dispatchFrom } = this.lead;
-    if (isLive || dispatchFrom === null || this.#halted || this.isInTurn) return false;
-    return this.consumedThrough >= Math.max(dispatchFrom, this.#cancelSeq);
+    if (this.#halted || this.isInTurn || this.consumedThrough < this.#cancelSeq) return false;
+    return this.progress.hasCaughtUp(this.consumedThrough);
   }
 
   /** True if the function has not ended and waits for nothing that the log could deliver. */
@@ -290,6 +293,7 @@ export class RunExecutor implements TurnTaker {
   /** Discards this executor, whatever it is doing. A new one can replay the same history. */
   drop(): void {
     if (this.#state === "closed") return;
+    this.#wasLive = this.isLive;
     this.#halt("dropped");
   }
 
@@ -357,7 +361,7 @@ export class RunExecutor implements TurnTaker {
     }
     const hasEffect = ({ work }: Operation): boolean =>
       work.type === "step" || work.type === "send";
-    if (!this.lead.isLive) return created;
+    if (this.progress.state !== "live") return created;
     this.#beforeCancel = [...held, ...created.filter(hasEffect)];
     return created.filter((operation) => !hasEffect(operation));
   }
@@ -382,10 +386,8 @@ export class RunExecutor implements TurnTaker {
 
   /** The run has left its queue. The pending operations of a fork count as called now: no leader has started them. */
   admitted(): void {
-    for (const operation of this.operations.pending()) {
-      operation.resetAttempts(this.#now);
-      operation.calledBehind = this.consumedThrough;
-    }
+    for (const operation of this.operations.pending())
+      operation.admitted(this.#now, this.consumedThrough);
   }
 
   /** Removes the head of the queue and advances the run's time, unless `key` is that of a marker, which may be removed from the code. */
@@ -516,7 +518,7 @@ export class RunExecutor implements TurnTaker {
 
   /** Creates the host for the interpreter of a graph. */
   graphHost(): GraphHost {
-    return new GraphHost(this, this.#host.graphCursorOf?.(this) ?? null);
+    return new GraphHost(this);
   }
 
   /** Offers pending operations to the dispatcher again: after this turn, or after `delayMs` if none is in progress. */
@@ -580,14 +582,8 @@ function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-/** The leader's per-term notes on one executor. Followers do not use them. */
-class Lead {
-  /** Seq that the run must have consumed before its operations are dispatched; null if this node does not lead. */
-  dispatchFrom: number | null = null;
-  /** Seq of the first event that no executor of this run has been given in this term. Log lines from there on are new. */
-  freshFrom: number = Infinity;
-  /** True once pending operations have been dispatched in this term. */
-  isLive = false;
+/** The dispatcher's notes on one executor. Followers do not use them. */
+class DispatchNotes {
   /** Term in which the run's end was proposed. */
   endingProposedIn: number | null = null;
   /** Timers of the old branch may be left over. Their removal waits for the answer to a patch marker. */

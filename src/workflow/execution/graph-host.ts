@@ -33,14 +33,6 @@ export function hasGraphListener(sink: GraphEventSink): boolean {
   );
 }
 
-/** The position of this node in the events of one graph run. It outlives the run's executors. */
-export interface GraphEventCursor {
-  /** Seq of the last history event whose consequences are not new here. */
-  knownThrough: number;
-  /** Number of the last graph event that an executor has reached. Every replay numbers them the same. */
-  graphEventCount: number;
-}
-
 /** How a graph is undone. */
 export interface GraphUndo extends Omit<UndoHooks, "left"> {
   readonly cause: unknown;
@@ -59,16 +51,14 @@ const CHILDREN_CHECK_MS = 250;
 export class GraphHost {
   readonly #executor: RunExecutor;
   /** Null for a replay that emits nothing. */
-  readonly #cursor: GraphEventCursor | null;
   readonly #held = new Set<Operation>();
   readonly #calls: ScopeCalls;
   /** Null under replay rules 0 and 1. */
   readonly #cleanUp: SagaCleanUp | null;
   #count = 0;
 
-  constructor(executor: RunExecutor, cursor: GraphEventCursor | null) {
+  constructor(executor: RunExecutor) {
     this.#executor = executor;
-    this.#cursor = cursor;
     const { root } = executor.operations;
     this.#calls = new ScopeCalls(executor, root);
     this.#cleanUp = this.rules < 2 ? null : new SagaCleanUp(executor, root);
@@ -218,12 +208,10 @@ export class GraphHost {
 
   /** Counts an event, and returns true if it is new and has a listener. Must be called for every event. */
   countEvent(name: EventName): boolean {
-    const cursor = this.#cursor;
     this.#count += 1;
-    if (cursor === null || this.#count <= cursor.graphEventCount) return false;
-    cursor.graphEventCount = this.#count;
-    const { consumedThrough, settings } = this.#executor;
-    return consumedThrough > cursor.knownThrough && settings.graphEvents?.has(name) === true;
+    const { progress, consumedThrough, settings } = this.#executor;
+    const isNew = progress.countGraphEvent(this.#count, consumedThrough);
+    return isNew && settings.graphEvents?.has(name) === true;
   }
 
   emit<K extends EventName>(name: K, event: GraphNodeEvents[K]): void {

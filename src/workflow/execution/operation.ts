@@ -180,7 +180,7 @@ export class Operation {
   work: OperationWork;
   readonly calledAt: number;
   /** Seq of the event that was consumed last when it was called, or of the Admit of the queued fork in which it was pending. */
-  calledBehind: number;
+  calledAfterSeq: number;
   readonly isInner: boolean;
   /** The promise that the function awaits. */
   readonly promise: Promise<unknown>;
@@ -196,13 +196,13 @@ export class Operation {
   /** Null until an attempt fails or the run resumes. */
   #count: (StepCount & { readonly newestFailed: number }) | null = null;
 
-  constructor(options: OperationOptions, calledBehind: number) {
+  constructor(options: OperationOptions, calledAfterSeq: number) {
     this.key = options.key;
     this.name = options.name;
     this.scope = options.scope;
     this.work = options.work;
     this.calledAt = options.calledAt;
-    this.calledBehind = calledBehind;
+    this.calledAfterSeq = calledAfterSeq;
     this.isInner = options.isInner ?? false;
     this.#hooks = options.hooks;
     this.promise = new Promise(takeResolvers);
@@ -228,6 +228,12 @@ export class Operation {
   resetAttempts(since: number): void {
     const newestFailed = this.#count?.newestFailed ?? 0;
     this.#count = { attemptsBefore: newestFailed, since, uncountedAttempts: 0, newestFailed };
+  }
+
+  /** Counts the operation as called at the Admit of its queued fork, which has this time and seq. */
+  admitted(machineTime: number, seq: number): void {
+    this.resetAttempts(machineTime);
+    this.calledAfterSeq = seq;
   }
 
   /** True once it is resolved, rejected or cancelled. */

@@ -197,9 +197,9 @@ export class Signals {
   }
 
   /** True if the function has a wait for this name that it made in a later turn than `wait`. */
-  hasLaterWait(name: string, { calledBehind }: Operation): boolean {
+  hasLaterWait(name: string, { calledAfterSeq }: Operation): boolean {
     const last = this.#boxes.get(name)?.waits.at(-1);
-    return last !== undefined && last.calledBehind > calledBehind && isHeard(last);
+    return last !== undefined && last.calledAfterSeq > calledAfterSeq && isHeard(last);
   }
 
   /** @throws {InvalidArgumentError} when the name has a handler. */

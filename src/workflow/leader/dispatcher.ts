@@ -1,6 +1,6 @@
 /**
  * The leader's side of one group: runs pending steps, proposes their results, sets and fires timers. Every node has a dispatcher; it works
- * only between `begin` and `end` of a term. This file also has its helpers for draining, for proposing the runs' own commands, and for
+ * only between `startTerm` and `end`. This file also has its helpers for draining, for proposing the runs' own commands, and for
  * history limits.
  *
  * Invariants: one task per pending operation and term. No step starts while results wait for capacity in the log, after the leader lease
@@ -181,20 +181,13 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   // ---- executor events
 
-  /** Called for a run that was started in this term, so no earlier leader has dispatched it. */
-  started(executor: RunExecutor): void {
-    if (this.term === null) return;
-    executor.lead.dispatchFrom = -1;
-    executor.lead.isLive = true;
-  }
-
   /** Called when a turn of a run has drained. */
   turned(slot: RunSlot, executor: RunExecutor, work: TurnWork): void {
     if (this.term === null) return;
     // A kept start has given a fork another child to adopt.
     if (executor.fork !== null && work.created.some((one) => needsAdoption(slot.run, one)))
-      executor.lead.isLive = false;
-    if (!executor.lead.isLive) {
+      slot.progress.becomeCatchingUp();
+    if (slot.progress.state !== "live") {
       this.maybeDispatch(slot, executor);
       return;
     }
@@ -222,7 +215,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   maybeDispatch(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null || !executor.mayDispatch) return;
     if (this.#adoptions.maybeAdopt(slot, executor)) return;
-    executor.lead.isLive = true;
+    slot.progress.becomeLive();
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
     this.#expirePromises(slot, executor);
@@ -578,14 +571,14 @@ class Drains {
   /** Calls back when nothing is in flight and all live workflow functions have consumed their events. */
   wait(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#waiting.push(onDrained);
-    for (const slot of slots) if (slot.executor?.lead.isLive === true) this.#follow(slot);
+    for (const slot of slots) if (slot.progress.state === "live") this.#follow(slot);
     this.check();
   }
 
   /** Called when a step of this run has settled, so its workflow function continues. */
   settled(slot: RunSlot): void {
     if (this.#waiting.length === 0) return;
-    if (slot.executor !== null || slot.later !== null) this.#follow(slot);
+    if (!slot.progress.isEvicted) this.#follow(slot);
     this.check();
   }
 

@@ -164,7 +164,7 @@ export class RunEnds {
 
   /** Checks whether the run can end, unless a turn is pending: that is followed by a check anyway. */
   #checkAgain(slot: RunSlot, executor: RunExecutor): void {
-    if (slot.executor !== executor || !executor.lead.isLive) return;
+    if (slot.executor !== executor || slot.progress.state !== "live") return;
     if (executor.state === "idle" && executor.consumedThrough === slot.run.lastSeq) {
       this.maybeEnd(slot, executor);
     }

@@ -7,6 +7,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "../execution/executor.ts";
+import { RunProgress } from "../execution/run-progress.ts";
 import type { EvictedStep } from "./backlog.ts";
 import type { Task } from "./task.ts";
 
@@ -20,16 +21,15 @@ export interface SettledWaiter {
 /** One active run on this node. */
 export class RunSlot {
   readonly run: ActiveRun;
+  readonly progress: RunProgress;
   /** The leader's tasks for this run, by operation key. */
   readonly tasks: SmallMap<Task> = new SmallMap();
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
   /** Events that arrived while the earlier history is being read; null if no read is in progress. */
-  later: RunEvent[] | null = null;
+  buffered: RunEvent[] | null = null;
   /** True while the run is queued to be recovered one at a time. */
-  isReturning = false;
-  /** True while the run is out of memory although the state does not know all its pending operations: a new leader must hydrate it. */
-  needsReplay = false;
+  isRecovering = false;
   /** On the leader: the first of the steps that kept waiting for a worker when the run was evicted. */
   evictedSteps: EvictedStep | null = null;
   /** Number of its step functions that are still running here, including aborted ones. */
@@ -40,21 +40,6 @@ export class RunSlot {
   activeAt = 0;
   /** Size that the cache accounts for the run; null while it is out of memory. */
   cachedBytes: number | null = null;
-  /** With `replay: "always"`: seq through which its function has been replayed. */
-  replayedThrough = -1;
-  /**
-   * Seq of the last event that the function may have consumed when the run last lost its tasks: before this node's term, or by eviction.
-   * No earlier task has existed for what the function calls after a later event.
-   */
-  oldThrough: number;
-  /** Seq of the last event that is not new to this node, or that a fork has copied. A graph emits no events up to it. */
-  knownThrough = -1;
-  /** Number of graph events that executors of the run have reached here. */
-  graphEventCount = 0;
-  /** This node's term in which the history was last read; null if it was not leading then. */
-  hydratedIn: number | null = null;
-  /** While the run is reloaded for an event: that event's seq. What the function logs from there on is not a replay. */
-  freshFrom: number | null = null;
   /** This node's term in which the history was found full and the run's failure was proposed; otherwise null. */
   fullIn: number | null = null;
   /** This node's term in which RunClosing was proposed; otherwise null. */
@@ -63,9 +48,9 @@ export class RunSlot {
   onSettled: SettledWaiter[] | null = null;
   #runId: Uint8Array | null = null;
 
-  constructor(run: ActiveRun, oldThrough: number = run.lastSeq) {
+  constructor(run: ActiveRun, progress: RunProgress = new RunProgress()) {
     this.run = run;
-    this.oldThrough = oldThrough;
+    this.progress = progress;
   }
 
   /** Cached `run.runId`, which allocates a copy on every access. */
@@ -92,7 +77,7 @@ export class RunSlot {
 
   /** Returns true if the function has consumed its events through the given seq, or cannot. */
   isSettled(through: number = Infinity): boolean {
-    if (this.later !== null || this.executor === null) return false;
+    if (this.executor === null) return false;
     const { state, consumedThrough } = this.executor;
     if (state === "ready" || state === "turn" || state === "evaluating") return false;
     if (state !== "idle" || this.executor.isHeld) return true;
@@ -117,7 +102,7 @@ export class RunSlot {
 
   /** True if the slot holds nothing that cannot be rebuilt from the state. */
   get isEmpty(): boolean {
-    if (this.executor !== null || this.later !== null || this.onSettled !== null) return false;
-    return !this.isReturning && !this.needsReplay && this.closures === 0 && this.tasks.size === 0;
+    if (this.progress.state !== "evicted" || this.onSettled !== null) return false;
+    return !this.isRecovering && this.closures === 0 && this.tasks.size === 0;
   }
 }

@@ -1,12 +1,9 @@
 /**
  * The leader's task for one pending step: starts attempts, proposes their results, waits out retry delays, and stores heartbeats.
  *
- * ```
- * ready -> announcing -> ready -> running -> retryDelay -> ready ...      over: from everywhere
- *      \-----------------------> running -> proposed
- * ```
+ * Only the `#become…` methods change its state; docs/internals/ARCHITECTURE.md draws them.
  *
- * Invariants: at most one attempt runs at a time, and an aborted attempt has no effect. An attempt's start is recorded ("announcing")
+ * Invariants: at most one attempt runs at a time, and an aborted attempt has no effect. An attempt's start is recorded
  * before its function is called, except for the first attempt of a step that is not in the state yet. So the next leader knows whether
  * each later attempt has started, and counts none that never ran. Every attempt runs on a worker: this node or another. The worker of a
  * long-running attempt is recorded in the log, and the next leader waits for it there.
@@ -62,8 +59,25 @@ import {
 import { timedOperation } from "./timers.ts";
 import type { StepPlacement } from "./workers.ts";
 
-/** The state of a task; see the diagram above. */
-type TaskState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" | "over";
+/**
+ * - `ready`: the next attempt starts when the lease, the log and a worker allow it.
+ * - `paused`: only the run's pause keeps the step from starting.
+ * - `recordingStart`: the start of the next attempt is on its way to the log.
+ * - `running`: an attempt is in flight, here or on another worker.
+ * - `pausingRun`: the attempts are exhausted, and the run's pause is on its way to the log.
+ * - `retryDelay`: an attempt has failed, and the next one is not due.
+ * - `proposed`: the outcome is on its way to the log.
+ * - `abandoned`: the term has ended, or the run has ended or was evicted.
+ */
+type TaskState =
+  | "ready"
+  | "paused"
+  | "recordingStart"
+  | "running"
+  | "pausingRun"
+  | "retryDelay"
+  | "proposed"
+  | "abandoned";
 
 /** The leader's work on one step. */
 export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttemptOwner {
@@ -85,10 +99,8 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   #mayHaveStarted: boolean | null = null;
   /** The attempt whose start is recorded but whose function has not been called yet; otherwise null. */
   #recordedAttempt: number | null = null;
-  /** True if only the run's pause keeps the step from starting. */
-  #isHeldByPause = false;
   /** True if the step has been marked as not started in the log. */
-  #isNotedNotStarted = false;
+  #isMarkedNotStarted = false;
   #hasRows = false;
   /** Duration of the latest attempt; 0 if unknown. */
   #tookMs = 0;
@@ -112,8 +124,8 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#placement = evicted?.placement ?? host.workers.placementOf(this, work);
     if (evicted === null) return;
     evicted.placement.task = this;
-    this.#isNotedNotStarted = evicted.note === "proposed";
-    this.#hasRows = this.#isNotedNotStarted;
+    this.#isMarkedNotStarted = evicted.note === "proposed";
+    this.#hasRows = this.#isMarkedNotStarted;
   }
 
   get attempts(): number {
@@ -133,14 +145,14 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   get hasEnded(): boolean {
-    return this.#state === "proposed" || this.#state === "over";
+    return this.#state === "proposed" || this.#state === "abandoned";
   }
 
   get isIdle(): boolean {
     const known = this.slot.run.pending(this.operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
-    const isNoted = !this.#isNotedNotStarted || known !== undefined;
-    return this.#state === "ready" && this.#isHeldByPause && isNoted;
+    const isNoted = !this.#isMarkedNotStarted || known !== undefined;
+    return this.#state === "paused" && isNoted;
   }
 
   get isOnlyQueued(): boolean {
@@ -152,47 +164,13 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   start(): void {
+    if (this.#state === "paused") this.#becomeReady();
     if (this.#state !== "ready") return;
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
-    if (this.#mayHaveStarted === null) {
-      this.#mayHaveStarted = mayHaveStarted(this, known);
-      const isRecorded = (known?.progress?.startedAttempt ?? 0) > 0;
-      if (this.#work.settings.isAtMostOnce ? isRecorded : this.#mayHaveStarted)
-        this.#lost = "latest";
-    }
-    const mayReattach = known !== undefined && this.#newest === null;
-    const longRunning = mayReattach ? reattach(known, this.#host, this.#placement) : null;
-    if (longRunning !== null) {
-      this.#hasRows = true;
-      this.#recordedAttempt = longRunning;
-      this.#lost = "none";
-      this.#run(longRunning, true);
-    }
+    if (this.#newest === null) this.#recover(known);
     if (this.operation.stoppedBy !== null) this.stop();
-    if (this.#state !== "ready") return;
-    // An attempt whose start is recorded counts as started, so a pause does not hold it.
-    if (this.slot.isPaused && this.#recordedAttempt === null) return this.#hold();
-    const leftMs = this.#totalLeftMs();
-    if (leftMs === 0) {
-      this.#propose(
-        lateOutcome(this, this.#host, { work: this.#work, placement: this.#placement }),
-      );
-      return;
-    }
-    const recorded = known && timedOperation(this.slot.run, this.operation.key);
-    if (recorded !== undefined && recorded.deadline > this.#host.machineTimeNow()) {
-      this.#state = "retryDelay";
-      return;
-    }
-    if (!this.#host.mayStart(this)) return;
-    if (this.#placement !== null && !this.#host.workers.acquire(this.#placement, leftMs)) return;
-    const isNew = known === undefined && !this.#mayHaveStarted && !this.#isNotedNotStarted;
-    if (this.#recordedAttempt !== null) this.#run(this.#recordedAttempt);
-    else if (this.#newest !== null) this.#recordStart(this.#newest + 1, false);
-    // Most steps have no earlier attempt to recover, and their start needs no record.
-    else if (isNew && !this.#work.settings.isAtMostOnce) this.#run(1);
-    else this.#follow(firstAttempt(this.#before(known)));
+    if (this.#state === "ready" && this.#mayStart(known)) this.#startAttempt(known);
   }
 
   stop(): void {
@@ -207,41 +185,38 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       // A worker learns of the cancellation from its own log.
       if (attempt instanceof StepAttempt) attempt.step.signalAbort(cancelledBy);
     }
-    const isWaiting = this.#state === "ready" || this.#state === "retryDelay";
+    const isWaiting = this.#isBeforeAttempt || this.#state === "retryDelay";
     if (isWaiting && !stop.allows(this.#nextAttempt(), this.#lost))
-      this.#propose(stop.outcome(this.#lost));
+      this.#becomeProposed(stop.outcome(this.#lost));
   }
 
   retryDue(): void {
     if (this.#state !== "retryDelay") return;
-    this.#state = "ready";
+    this.#becomeReady();
     this.start();
   }
 
   resumed(): void {
     this.#retries = null;
-    if (!this.#isHeldByPause) return;
-    this.#isHeldByPause = false;
-    this.start();
+    if (this.#state === "paused") this.start();
   }
 
   markNotStarted(): void {
-    if (this.#state !== "ready" || !this.#needsNote()) return;
-    this.#isNotedNotStarted = true;
+    if (!this.#isBeforeAttempt || !this.#needsNote()) return;
+    this.#isMarkedNotStarted = true;
     this.#hasRows = true;
     this.#host.attemptStartRecorded(this);
     this.#host.propose(notStartedNote(this.slot, this.operation.key), this, {
       proposalSettled: () => {
-        if (this.#state === "ready") this.#host.attemptSettled(this);
+        if (this.#isBeforeAttempt) this.#host.attemptSettled(this);
       },
     });
   }
 
   evict(): StepRemains | null {
     if (this.#placement === null || !this.isOnlyQueued) return null;
-    this.#state = "over";
-    this.#beats?.stop();
-    const isNoted = this.#isNotedNotStarted && this.#newest === null;
+    this.#becomeAbandoned();
+    const isNoted = this.#isMarkedNotStarted && this.#newest === null;
     const note = isNoted ? "proposed" : this.#needsNote() ? "missing" : "needless";
     return { key: this.operation.key, placement: this.#placement, note };
   }
@@ -263,10 +238,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   abandon(reason: Error): void {
-    if (this.#state === "over") return;
-    this.#state = "over";
+    if (this.#state === "abandoned") return;
+    this.#becomeAbandoned();
     this.#stop?.clear();
-    this.#beats?.stop();
     const attempt = this.#attempt;
     this.#attempt = null;
     this.#host.workers.leave(this.#placement);
@@ -276,7 +250,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   proposalSettled(outcome: ProposalOutcome): void {
     // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
-    if (outcome.type !== "committed") this.#state = "over";
+    if (outcome.type !== "committed") this.#becomeAbandoned();
     if (this.#attempt === null) this.#host.attemptSettled(this);
   }
 
@@ -288,7 +262,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     if (this.#lost === "latest") this.#lost = "earlier";
     if (this.#placement !== null) this.#host.workers.leave(this.#placement);
     if (end.type === "returned") {
-      this.#propose(stepOutcome(this.operation, end.value, this.#host.payloadBytesMax));
+      this.#becomeProposed(stepOutcome(this.operation, end.value, this.#host.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
     else this.#fail(end.error, number);
   }
@@ -297,7 +271,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     // Ignore heartbeats of an aborted attempt.
     const current = this.#attempt;
     if (!(current instanceof StepAttempt) || current.step !== step) return;
-    this.#beatsOf().record(details, this.operation);
+    this.#heartbeats().record(details, this.operation);
     current.beat();
   }
 
@@ -312,8 +286,8 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void {
     if (this.#attempt !== attempt) return;
-    this.#beatsOf().keep(details);
-    this.#beatsOf().flush();
+    this.#heartbeats().keep(details);
+    this.#heartbeats().flush();
   }
 
   remoteLongRunning(attempt: RemoteAttempt): void {
@@ -336,25 +310,71 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     const isLost = end.type !== "outcome" && end.type !== "retry" && end.type !== "outOfTime";
     if (isLost) this.#lost = "latest";
     else if (this.#lost === "latest") this.#lost = "earlier";
-    if (end.type === "outcome") this.#propose(checkedOutcome(this.operation, end.outcome));
+    if (end.type === "outcome") this.#becomeProposed(checkedOutcome(this.operation, end.outcome));
     else if (end.type === "retry") this.#remoteRetry(number, end);
     else if (end.type === "outOfTime" && end.isTotal) this.#fail(end.error, number);
     else if (end.type === "outOfTime") this.#failed(number, end.error);
     else if (this.#stop?.allows(number + 1, this.#lost) === false) {
-      this.#propose(this.#stop.outcome(this.#lost));
+      this.#becomeProposed(this.#stop.outcome(this.#lost));
     } else {
       const isReleased = end.type !== "lost" && end.why !== "unknown";
-      const before = this.#before(this.slot.run.pending(this.operation.key));
-      this.#follow(attemptAfterLoss(before, { attempt: number, isReleased }));
+      const before = this.#earlierAttempts(this.slot.run.pending(this.operation.key));
+      this.#continueWith(attemptAfterLoss(before, { attempt: number, isReleased }));
     }
   }
 
   // ---- private
 
+  get #isBeforeAttempt(): boolean {
+    return this.#state === "ready" || this.#state === "paused";
+  }
+
+  /** Takes over from an earlier task: notes a lost attempt, or awaits one that is still running. */
+  #recover(known: PendingOperation | undefined): void {
+    if (this.#mayHaveStarted === null) {
+      this.#mayHaveStarted = mayHaveStarted(this, known);
+      const isRecorded = (known?.progress?.startedAttempt ?? 0) > 0;
+      if (this.#work.settings.isAtMostOnce ? isRecorded : this.#mayHaveStarted)
+        this.#lost = "latest";
+    }
+    const longRunning = known === undefined ? null : reattach(known, this.#host, this.#placement);
+    if (longRunning === null) return;
+    this.#hasRows = true;
+    this.#recordedAttempt = longRunning;
+    this.#lost = "none";
+    this.#becomeRunning(longRunning, true);
+  }
+
+  /** Acquires a worker and returns true, unless the step has to wait or is out of time. */
+  #mayStart(known: PendingOperation | undefined): boolean {
+    const host = this.#host;
+    const placement = this.#placement;
+    const leftMs = this.#totalLeftMs();
+    const retry = known && timedOperation(this.slot.run, this.operation.key);
+    // An attempt whose start is recorded counts as started, so a pause does not stop it.
+    if (this.slot.isPaused && this.#recordedAttempt === null) this.#becomePaused();
+    else if (leftMs === 0)
+      this.#becomeProposed(lateOutcome(this, host, { work: this.#work, placement }));
+    else if (retry !== undefined && retry.deadline > host.machineTimeNow())
+      this.#becomeRetryDelay();
+    else if (host.mayStart(this))
+      return placement === null || host.workers.acquire(placement, leftMs);
+    return false;
+  }
+
+  #startAttempt(known: PendingOperation | undefined): void {
+    const isNew = known === undefined && !this.#mayHaveStarted && !this.#isMarkedNotStarted;
+    if (this.#recordedAttempt !== null) this.#becomeRunning(this.#recordedAttempt);
+    else if (this.#newest !== null) this.#becomeRecordingStart(this.#newest + 1, false);
+    // Most steps have no earlier attempt to recover, and their start needs no record.
+    else if (isNew && !this.#work.settings.isAtMostOnce) this.#becomeRunning(1);
+    else this.#continueWith(firstAttempt(this.#earlierAttempts(known)));
+  }
+
   /** True if the next leader would count an attempt that never ran. */
   #needsNote(): boolean {
     if (this.#newest !== null || this.#mayHaveStarted !== false) return false;
-    if (this.#work.settings.isAtMostOnce || this.#isNotedNotStarted) return false;
+    if (this.#work.settings.isAtMostOnce || this.#isMarkedNotStarted) return false;
     return this.slot.run.pending(this.operation.key) === undefined;
   }
 
@@ -371,23 +391,15 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     const attempt = this.#attempt;
     this.#attempt = null;
     if (attempt !== null) this.#lost = "latest";
-    this.#propose(stop.outcome(this.#lost));
+    this.#becomeProposed(stop.outcome(this.#lost));
     attempt?.abandon(this.operation.scope.cancelledBy as Error);
-  }
-
-  /** Holds the step until the run resumes, and marks it as not started for a later leader. */
-  #hold(): void {
-    this.#state = "ready";
-    this.#isHeldByPause = true;
-    this.#host.workers.leave(this.#placement);
-    this.markNotStarted();
   }
 
   /** The worker did not start the attempt: offer the same attempt again. */
   #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
     const { workers } = this.#host;
     if (this.#placement !== null) workers.refused(this.#placement, why);
-    this.#state = "ready";
+    this.#becomeReady();
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;
     this.#host.attemptSettled(this);
@@ -399,13 +411,13 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   #remoteRetry(attempt: number, end: Extract<RemoteAttemptEnd, { readonly type: "retry" }>): void {
     const { failure, delayMs, lastHeartbeat, isExhausted = false } = end;
     const isUncounted = !this.#work.settings.isAtMostOnce && isEngineFailure(failure);
-    if (lastHeartbeat !== null) this.#beatsOf().keep(lastHeartbeat);
+    if (lastHeartbeat !== null) this.#heartbeats().keep(lastHeartbeat);
     const retry = { attempt, error: errorOf(failure), failure, delayMs, isUncounted };
-    if (isExhausted) this.#pause(retry);
+    if (isExhausted) this.#becomePausingRun(retry);
     else this.#retry(retry);
   }
 
-  #beatsOf(): Heartbeats {
+  #heartbeats(): Heartbeats {
     this.#beats ??= new Heartbeats(this.#host, (details) => {
       const { key } = this.operation;
       const command = { key, attempt: this.attempts, details, ...refOf(this.slot) };
@@ -418,49 +430,105 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   /** Returns what is known about earlier attempts. */
-  #before(known: PendingOperation | undefined): StepBefore {
+  #earlierAttempts(known: PendingOperation | undefined): StepBefore {
     return {
       known,
       isAtMostOnce: this.#work.settings.isAtMostOnce,
       mayHaveStarted: this.#mayHaveStarted === true,
       mayHaveRunBeforeFork: this.#work.mayHaveRun === true,
-      isNotedNotStarted: this.#isNotedNotStarted,
+      isNotedNotStarted: this.#isMarkedNotStarted,
     };
   }
 
-  #follow(next: NextAttempt): void {
+  #continueWith(next: NextAttempt): void {
     if (next.type === "interrupted")
-      this.#propose(interruption(this.operation, next.interruptions));
-    else if (next.type === "announce") this.#recordStart(next.attempt, next.interrupted);
+      this.#becomeProposed(interruption(this.operation, next.interruptions));
+    else if (next.type === "recordStart")
+      this.#becomeRecordingStart(next.attempt, next.interrupted);
     // The note must be gone before the step starts, or a cancellation after a crash would find nothing to wait for.
-    else if (this.#isNotedNotStarted && this.operation.outlivesCancel) this.#recordStart(1, false);
+    else if (this.#isMarkedNotStarted && this.operation.outlivesCancel)
+      this.#becomeRecordingStart(1, false);
     else {
-      if (this.#isNotedNotStarted) clearNotStartedNote(this, this.#host);
-      this.#run(1);
+      if (this.#isMarkedNotStarted) clearNotStartedNote(this, this.#host);
+      this.#becomeRunning(1);
     }
   }
 
-  #recordStart(attempt: number, interrupted: boolean): void {
-    this.#state = "announcing";
+  #failed(attempt: number, error: unknown): void {
+    const { slot, operation } = this;
+    this.#retries ??= new StepRetries(this.#host, operation);
+    const failure = failureOf(error);
+    const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
+    const decision = this.#retries.decide(this.#work, failed);
+    if (decision.type === "fail") this.#fail(error, attempt);
+    else if (decision.type === "pause")
+      this.#becomePausingRun({ ...failed, ...decision, delayMs: 0 });
+    else this.#retry({ ...failed, ...decision });
+  }
+
+  #retry({ attempt, error, failure, delayMs, isUncounted }: Retry, isExhausted = false): void {
+    if (this.#stop?.allows(attempt + 1, this.#lost) === false) return this.#fail(error, attempt);
+    this.#becomeRetryDelay();
+    this.#hasRows = true;
+    const report = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
+    this.#host.failures.attemptFailed(this, report);
+    const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
+    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
+    const ref = { ...refOf(this.slot), key: this.operation.key };
+    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#host) };
+    this.#host.propose({ type: "StepAttemptFailed", ...command }, this, this);
+  }
+
+  #fail(cause: unknown, attempts: number): void {
+    this.#becomeProposed(failedOutcome(this.operation, { attempts, cause }));
+  }
+
+  /** Returns the time since the step was called or its run last resumed, in ms. */
+  #elapsedMs(): number {
+    return Math.max(0, this.#host.machineTimeNow() - this.operation.counted.since);
+  }
+
+  /** Reads the clock only if the step has a total timeout. */
+  #totalLeftMs(): number | null {
+    return this.#work.settings.totalTimeoutMs === null
+      ? null
+      : totalLeftMs(this.#work, this.#elapsedMs());
+  }
+
+  // ---- transitions
+
+  #becomeReady(): void {
+    this.#state = "ready";
+  }
+
+  /** Holds the step until the run resumes, and marks it as not started for a later leader. */
+  #becomePaused(): void {
+    this.#state = "paused";
+    this.#host.workers.leave(this.#placement);
+    this.markNotStarted();
+  }
+
+  #becomeRecordingStart(attempt: number, interrupted: boolean): void {
+    this.#state = "recordingStart";
     this.#hasRows = true;
     this.#host.attemptStartRecorded(this);
-    const settled = (announced: StartResult): void => {
-      if (announced === "over") this.#state = "over";
-      if (this.#state === "over" || announced === "paused") this.#host.attemptSettled(this);
+    const settled = (result: StartResult): void => {
+      if (result === "termEnded") this.#becomeAbandoned();
+      if (this.#state === "abandoned" || result === "paused") this.#host.attemptSettled(this);
       if (this.hasEnded) return;
-      if (announced === "paused") return this.#hold();
+      if (result === "paused") return this.#becomePaused();
       this.#newest = attempt;
       this.#recordedAttempt = attempt;
       this.#host.inTurn(this, () => {
-        if (this.#state !== "announcing") return;
-        this.#state = "ready";
+        if (this.#state !== "recordingStart") return;
+        this.#becomeReady();
         this.start();
       });
     };
     recordAttemptStart(this, this.#host, { attempt, interrupted, settled });
   }
 
-  #run(number: number, isWorkerRecorded = false): void {
+  #becomeRunning(number: number, isWorkerRecorded = false): void {
     const isStartRecorded = this.#recordedAttempt !== null;
     this.#state = "running";
     this.#newest = number;
@@ -493,60 +561,24 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     attempt.start();
   }
 
-  #failed(attempt: number, error: unknown): void {
-    const { slot, operation } = this;
-    this.#retries ??= new StepRetries(this.#host, operation);
-    const failure = failureOf(error);
-    const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
-    const decision = this.#retries.decide(this.#work, failed);
-    if (decision.type === "fail") this.#fail(error, attempt);
-    else if (decision.type === "pause") this.#pause({ ...failed, ...decision, delayMs: 0 });
-    else this.#retry({ ...failed, ...decision });
-  }
-
   /** Pauses the run because the attempts are exhausted. The next one starts when an operator resumes it. */
-  #pause(retry: Retry): void {
+  #becomePausingRun(retry: Retry): void {
     // A pause would hold up the clean-up.
     if (this.#stop !== null) return this.#fail(retry.error, retry.attempt);
     this.#beats?.stop();
-    this.#state = "announcing";
+    this.#state = "pausingRun";
     const paused = (): void => {
-      if (this.#state === "announcing") this.#retry(retry, true);
+      if (this.#state === "pausingRun") this.#retry(retry, true);
     };
     pauseRunOf(this, this.#host, { ...retry, paused });
   }
 
-  #retry({ attempt, error, failure, delayMs, isUncounted }: Retry, isExhausted = false): void {
-    if (this.#stop?.allows(attempt + 1, this.#lost) === false) return this.#fail(error, attempt);
+  #becomeRetryDelay(): void {
     this.#state = "retryDelay";
-    this.#hasRows = true;
-    const told = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
-    this.#host.failures.attemptFailed(this, told);
-    const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
-    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
-    const ref = { ...refOf(this.slot), key: this.operation.key };
-    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#host) };
-    this.#host.propose({ type: "StepAttemptFailed", ...command }, this, this);
   }
 
-  #fail(cause: unknown, attempts: number): void {
-    this.#propose(failedOutcome(this.operation, { attempts, cause }));
-  }
-
-  /** Returns the time since the step was called or its run last resumed, in ms. */
-  #elapsedMs(): number {
-    return Math.max(0, this.#host.machineTimeNow() - this.operation.counted.since);
-  }
-
-  /** Reads the clock only if the step has a total timeout. */
-  #totalLeftMs(): number | null {
-    return this.#work.settings.totalTimeoutMs === null
-      ? null
-      : totalLeftMs(this.#work, this.#elapsedMs());
-  }
-
-  #propose(outcome: Outcome): void {
-    if (this.#state === "over") return;
+  #becomeProposed(outcome: Outcome): void {
+    if (this.#state === "abandoned") return;
     this.#state = "proposed";
     this.#beats?.stop();
     if (this.#placement !== null) this.#host.workers.leave(this.#placement);
@@ -559,12 +591,17 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     const { workflowId } = run;
     this.#host.propose({ type: "Checkpoint", workflowId, runId, key, outcome, tookMs }, this, this);
   }
+
+  #becomeAbandoned(): void {
+    this.#state = "abandoned";
+    this.#beats?.stop();
+  }
 }
 
 // ---- recording the start of an attempt
 
-/** The result of recording a start. `paused`: the run was paused first. `over`: the term has ended. */
-type StartResult = "begins" | "paused" | "over";
+/** The result of recording a start. `paused`: the run was paused first. */
+type StartResult = "recorded" | "paused" | "termEnded";
 
 /** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
 function recordAttemptStart(
@@ -573,7 +610,7 @@ function recordAttemptStart(
   {
     settled,
     ...attempt
-  }: { attempt: number; interrupted: boolean; settled: (announced: StartResult) => void },
+  }: { attempt: number; interrupted: boolean; settled: (result: StartResult) => void },
 ): void {
   const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
   host.propose({ type: "StepAttemptStarted", ...command }, task, {
@@ -584,9 +621,9 @@ function recordAttemptStart(
 }
 
 function startResultOf(outcome: ProposalOutcome): StartResult {
-  if (outcome.type !== "committed") return "over";
+  if (outcome.type !== "committed") return "termEnded";
   const { result } = outcome;
-  return result.type === "ignored" && result.reason === "paused" ? "paused" : "begins";
+  return result.type === "ignored" && result.reason === "paused" ? "paused" : "recorded";
 }
 
 // ---- pausing a run
