@@ -101,10 +101,8 @@ export interface DefinitionDetails {
   readonly input: StandardSchemaV1 | undefined;
   /** Declared signals; null if any name is accepted. */
   readonly signals: Signals | null;
-  /** Names of the queries that it declares. */
-  readonly queries: readonly string[];
-  /** Names of the updates that it declares. */
-  readonly updates: readonly string[];
+  readonly queries: Queries;
+  readonly updates: Updates;
   /** Time after which a run ends as `timedOut`, in ms; 0 for none. */
   readonly runTimeoutMs: number;
   /** How long an ended run is retained, in ms; null to use the runtime's `retention`. */
@@ -168,8 +166,8 @@ export function defineWorkflow<
     fn: checkFunction(name, fn) as unknown as AnyWorkflowFn,
     input: checkSchema(given.input, "defineWorkflow.input"),
     signals: checkMessages("signals", given.signals, "signal") ?? null,
-    queries: Object.keys(checkMessages("queries", given.queries, "query") ?? {}),
-    updates: Object.keys(checkMessages("updates", given.updates, "update") ?? {}),
+    queries: checkMessages("queries", given.queries, "query") ?? {},
+    updates: checkMessages("updates", given.updates, "update") ?? {},
     runTimeoutMs:
       runTimeout === undefined ? 0 : parseDuration(runTimeout, "defineWorkflow.runTimeout"),
     retentionMs: retentionOf(retention),

@@ -4,7 +4,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import type { DefinitionDetails } from "./definition.ts";
-import { type Signals, signalSchema } from "./messages.ts";
+import { messageSchema, type Signals } from "./messages.ts";
 import type { SignalRequest } from "./service.ts";
 import { type StandardSchemaV1, withValidated } from "./standard-schema.ts";
 
@@ -78,7 +78,7 @@ export function declaredSchema(
   const names = Object.keys(signals ?? {});
   if (signals === null || names.length === 0) return undefined;
   const declaration = Object.hasOwn(signals, signalName) ? signals[signalName] : undefined;
-  if (declaration !== undefined) return signalSchema(declaration);
+  if (declaration !== undefined) return messageSchema(declaration);
   throw new InvalidArgumentError({
     field: "signal: name",
     expected: `a signal that workflow ${JSON.stringify(workflowName)} declares: ${names.join(", ")}`,

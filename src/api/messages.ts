@@ -75,14 +75,12 @@ export function signal<Payload extends {} | null>(
   schema?: StandardSchemaV1<unknown, Payload>,
 ): SignalType<Payload>;
 export function signal(schema?: StandardSchemaV1): SignalType<unknown> {
-  const declaration: SignalType<unknown> = Object.freeze({ type: "signal" });
-  const checked = checkSchema(schema, "signal: schema");
-  if (checked !== undefined) schemas.set(declaration, checked);
-  return declaration;
+  return declare("signal", schema);
 }
 
 /**
- * Declares a query of a workflow by the type of its handler.
+ * Declares a query of a workflow by the type of its handler, a schema for its input, or both.
+ * @throws {InvalidArgumentError} if `schema` is not a Standard Schema.
  *
  * @example
  * ```ts
@@ -96,12 +94,20 @@ export function signal(schema?: StandardSchemaV1): SignalType<unknown> {
  * );
  * ```
  */
-export function query<Fn extends MessageFn>(): QueryType<Fn> {
-  return Object.freeze({ type: "query" });
+export function query<Input>(
+  schema: StandardSchemaV1<unknown, Input>,
+): QueryType<(input: Input) => unknown>;
+export function query<Fn extends MessageFn>(
+  schema?: StandardSchemaV1<unknown, InputOfFn<Fn>[0]>,
+): QueryType<Fn>;
+export function query(schema?: StandardSchemaV1): QueryType<MessageFn> {
+  return declare("query", schema);
 }
 
 /**
- * Declares an update of a workflow by the type of its handler.
+ * Declares an update of a workflow by the type of its handler, a schema for its input, or both.
+ * The schema is applied before the validator, and its output is stored in the log.
+ * @throws {InvalidArgumentError} if `schema` is not a Standard Schema.
  *
  * @example
  * ```ts
@@ -115,11 +121,27 @@ export function query<Fn extends MessageFn>(): QueryType<Fn> {
  * );
  * ```
  */
-export function update<Fn extends MessageFn>(): UpdateType<Fn> {
-  return Object.freeze({ type: "update" });
+export function update<Input>(
+  schema: StandardSchemaV1<unknown, Input>,
+): UpdateType<(input: Input) => unknown>;
+export function update<Fn extends MessageFn>(
+  schema?: StandardSchemaV1<unknown, InputOfFn<Fn>[0]>,
+): UpdateType<Fn>;
+export function update(schema?: StandardSchemaV1): UpdateType<MessageFn> {
+  return declare("update", schema);
 }
 
-/** Returns the schema of a signal's payload; undefined when it was declared without one. */
-export function signalSchema(declaration: object): StandardSchemaV1 | undefined {
-  return schemas.get(declaration);
+function declare<Type extends string>(
+  type: Type,
+  schema: StandardSchemaV1 | undefined,
+): { readonly type: Type } {
+  const declaration = Object.freeze({ type });
+  const checked = checkSchema(schema, `${type}: schema`);
+  if (checked !== undefined) schemas.set(declaration, checked);
+  return declaration;
+}
+
+/** Returns the schema of a message; undefined if it is not declared, or without a schema. */
+export function messageSchema(declaration: object | undefined): StandardSchemaV1 | undefined {
+  return declaration && schemas.get(declaration);
 }

@@ -1,5 +1,6 @@
 /** Durable promises: values that a run receives from outside. */
 import type { Duration } from "../util/duration.ts";
+import type { StandardSchemaV1 } from "./standard-schema.ts";
 
 /** A promise that any caller with its id can settle. */
 export interface DurablePromise<T> {
@@ -17,7 +18,8 @@ export interface PromiseCalls {
   /**
    * Creates a promise that is settled from outside the run: by a link in an email, a webhook or another program. It survives restarts, and
    * a run that waits for it need not stay in memory.
-   * With a timeout, `value` resolves with undefined if the timeout expires first.
+   * With a timeout, `value` resolves with undefined if the timeout expires first. With a schema, a value that
+   * does not match is refused with a ValidationError, and the promise stays open.
    *
    * @example
    * ```ts
@@ -28,12 +30,21 @@ export interface PromiseCalls {
    */
   promise<T = unknown>(name: string): DurablePromise<T>;
   promise<T = unknown>(name: string, options: { timeout: Duration }): DurablePromise<T | undefined>;
+  promise<T>(
+    name: string,
+    options: { schema: StandardSchemaV1<unknown, T>; timeout?: undefined },
+  ): DurablePromise<T>;
+  promise<T>(
+    name: string,
+    options: { schema: StandardSchemaV1<unknown, T>; timeout: Duration },
+  ): DurablePromise<T | undefined>;
   /**
    * Resolves a promise of this or another run, like `runtime.resolvePromise`. The call is committed together with its outcome and takes
    * effect once.
    * @throws {PromiseSettledError} if the promise is already settled or has timed out.
    * @throws {RunEndedError} if its run has ended.
    * @throws {PromiseNotFoundError} if no retained run created it.
+   * @throws {ValidationError} if the value does not match the promise's schema.
    *
    * @example
    * ```ts

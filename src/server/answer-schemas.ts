@@ -188,6 +188,9 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   childCount: v.number(),
   failedBecauseOf: v.nullable(runRow),
   awaitedSignals: v.array(v.object({ name: v.string(), schema: value })),
+  awaitedPromises: v.array(v.object({ key: v.string(), name: v.string(), schema: value })),
+  declaredQueries: v.array(v.object({ name: v.string(), schema: value })),
+  declaredUpdates: v.array(v.object({ name: v.string(), schema: value })),
   streams,
 });
 

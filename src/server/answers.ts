@@ -98,7 +98,7 @@ export interface ApprovalAnswer {
   readonly input?: Value | undefined;
 }
 
-/** A declared signal that a run waits for. */
+/** A declared signal that a run waits for. Its queries, updates and promises have the same form. */
 export interface AwaitedSignal {
   readonly name: string;
   /** JSON Schema of its payload; null if it has no schema that can be converted. */
@@ -233,6 +233,11 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   /** The run, at any depth below, whose failure made this one fail; null if there is none. */
   readonly failedBecauseOf: RunRow | null;
   readonly awaitedSignals: readonly AwaitedSignal[];
+  /** The first 50 open promises, by operation key. Their ids are secret, and not included. */
+  readonly awaitedPromises: readonly (AwaitedSignal & { readonly key: string })[];
+  /** Empty if this node does not have the workflow, like `declaredUpdates`. */
+  readonly declaredQueries: readonly AwaitedSignal[];
+  readonly declaredUpdates: readonly AwaitedSignal[];
   readonly streams: readonly StreamSummary[];
 }
 

@@ -116,7 +116,11 @@ function messagesOf(
   const registered = core.registry.get(name, version);
   if (registered === undefined) return null;
   const { signals, queries, updates } = registered;
-  return { signals: Object.keys(signals ?? {}), queries, updates };
+  return {
+    signals: Object.keys(signals ?? {}),
+    queries: Object.keys(queries),
+    updates: Object.keys(updates),
+  };
 }
 
 async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {

@@ -1,17 +1,17 @@
-/** Finds what runs wait for from a person: the approval requests of agents, and declared signals. */
+/** Finds what runs wait for from a person: the approval requests of agents, and messages with their schemas. */
 import * as v from "valibot";
-import { signalSchema } from "../api/messages.ts";
+import { messageSchema } from "../api/messages.ts";
 import type { StandardSchemaV1 } from "../api/standard-schema.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { APPROVALS_VARIABLE } from "../model/names.ts";
-import { parseOperationKey } from "../model/operation-key.ts";
+import { isPromiseKey, parseOperationKey } from "../model/operation-key.ts";
 import { decodeLastEvent } from "../model/run-record.ts";
 import { historyKey } from "../model/state-keys.ts";
 import { readValue } from "../model/state-rows.ts";
 import { decodePayload } from "../model/values/payload-codec.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
-import type { ApprovalAnswer, AwaitedSignal, RunRow, Value } from "./answers.ts";
+import type { ApprovalAnswer, AwaitedSignal, RunAnswer, RunRow, Value } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 import { shownValue, type ValueView } from "./values.ts";
 
@@ -22,6 +22,8 @@ const LISTED = { approvals: 8, inputCharacters: 1024 };
 /** A search pauses after reading about this many bytes. Each row counts as at least `ROW_BYTES`. */
 const SLICE_BYTES = 1024 * 1024;
 const ROW_BYTES = 2048;
+/** Maximum number of promises in the description of a run. */
+const PROMISES_MAX = 50;
 
 const KEY_PREFIX = `var:${APPROVALS_VARIABLE}#`;
 /** A workflow that is not an agent may have a variable of the same name. */
@@ -112,16 +114,42 @@ export class ApprovalSearch {
   }
 }
 
-/** Returns the declared signals that a run waits for. */
-export function awaitedSignals(node: ServedNode, run: RunStatusSummary): Promise<AwaitedSignal[]> {
-  const declared = node.core.registry.get(run.workflowName, run.workflowVersion)?.signals ?? {};
+/** Returns the messages that a caller can send to a run, with their schemas. */
+export async function messagesOfRun(
+  node: ServedNode,
+  run: RunStatusSummary,
+): Promise<
+  Pick<RunAnswer, "awaitedSignals" | "awaitedPromises" | "declaredQueries" | "declaredUpdates">
+> {
+  const { registry, group } = node.core;
+  const definition = registry.get(run.workflowName, run.workflowVersion);
   const waits = run.pendingOperations.filter(({ kind }) => kind === "signal");
   const names = new Set(waits.map(({ key }) => parseOperationKey(key).name));
-  const awaited = Object.entries(declared).filter(([name]) => names.has(name));
+  const awaited = Object.entries(definition?.signals ?? {}).filter(([name]) => names.has(name));
+  const keys = run.pendingOperations
+    .map(({ key }) => key)
+    .filter(isPromiseKey)
+    .slice(0, PROMISES_MAX);
+  const schemas = keys.length === 0 ? null : await group.calls.queries.promiseSchemas(run);
+  return {
+    awaitedSignals: await withSchemas(awaited),
+    awaitedPromises: await Promise.all(
+      keys.map(async (key) => ({
+        key,
+        name: parseOperationKey(key).name ?? "",
+        schema: await jsonSchemaOf(schemas?.get(key)),
+      })),
+    ),
+    declaredQueries: await withSchemas(Object.entries(definition?.queries ?? {})),
+    declaredUpdates: await withSchemas(Object.entries(definition?.updates ?? {})),
+  };
+}
+
+function withSchemas(declared: readonly [string, object][]): Promise<AwaitedSignal[]> {
   return Promise.all(
-    awaited.map(async ([name, declaration]) => ({
+    declared.map(async ([name, declaration]) => ({
       name,
-      schema: await jsonSchemaOf(signalSchema(declaration)),
+      schema: await jsonSchemaOf(messageSchema(declaration)),
     })),
   );
 }

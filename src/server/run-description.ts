@@ -14,7 +14,7 @@ import { STREAM_CODEC, streamKey } from "../model/stream-commands.ts";
 import { decodePayload } from "../model/values/payload-codec.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { ChildAnswer, PendingOperationAnswer, RunAnswer, StreamSummary } from "./answers.ts";
-import { ApprovalSearch, approvalsIn, awaitedSignals, withApprovals } from "./questions.ts";
+import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "./questions.ts";
 import type { RouteCall } from "./route.ts";
 import { ancestorsOf, Children, failedBelow } from "./run-family.ts";
 import { runRow } from "./run-lists.ts";
@@ -74,7 +74,7 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     ...known,
     children: await withShapes(call, await new ApprovalSearch(node, view).addTo(children)),
     childCount,
-    awaitedSignals: await awaitedSignals(node, status),
+    ...(await messagesOfRun(node, status)),
   };
   return withApprovals(answer, approvalsIn(variables.get(APPROVALS_VARIABLE), view), asOf.time);
 }

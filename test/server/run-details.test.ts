@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { defineWorkflow, signal } from "raftwork";
+import { defineWorkflow, query, signal, update } from "raftwork";
 import {
   type ApprovalsAnswer,
   type HistoryAnswer,
@@ -39,9 +39,13 @@ const vote = defineWorkflow(
     name: "vote",
     version: 1,
     signals: { vote: signal(v.boolean()), at: signal(v.date()), no: signal() },
+    queries: { count: query(v.string()) },
+    updates: { weigh: update(v.number()), reset: update() },
   },
   async (ctx) => {
     await ctx.replicatedVar("approvals", { boss: true });
+    ctx.promise("veto", { schema: v.boolean() });
+    ctx.promise("note");
     await Promise.all([ctx.waitForSignal("vote"), ctx.waitForSignal("at")]);
   },
 );
@@ -251,6 +255,29 @@ test("awaited signals come with their schemas, and another variable called appro
       { name: "at", schema: null },
     ]);
   expect((await describeRun("vote")).approvals).toBeUndefined();
+});
+
+test("queries, updates and promises come with their schemas, and another input is refused", async () => {
+  await start("vote", "poll");
+  await expect
+    .poll(() => describeRun("poll"), EVENTUALLY)
+    .toMatchObject({
+      declaredQueries: [{ name: "count", schema: { type: "string" } }],
+      declaredUpdates: [
+        { name: "weigh", schema: { type: "number" } },
+        { name: "reset", schema: null },
+      ],
+      awaitedPromises: [
+        { key: "promise:veto#0", name: "veto", schema: { type: "boolean" } },
+        { key: "promise:note#0", name: "note", schema: null },
+      ],
+    });
+  for (const path of ["updates/weigh", "queries/count"]) {
+    expect(await served.post(`/runs/poll/${path}`, { input: true })).toMatchObject({
+      status: 422,
+      body: { code: "ERR_VALIDATION_FAILED", issues: [{ path: "" }] },
+    });
+  }
 });
 
 slowTest("every node reports a step that runs on the leader or on another node", async () => {

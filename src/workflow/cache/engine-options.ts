@@ -80,7 +80,9 @@ export interface EngineSettings extends ExecutorSettings {
   readonly historyLimits: HistoryLimits;
 }
 
-export interface EngineOptions extends StepCalls, Pick<DispatcherOptions, "childFork"> {
+export interface EngineOptions
+  extends StepCalls,
+    Pick<DispatcherOptions, "childFork" | "checkSettlement"> {
   /** Id of this node. */
   readonly nodeId: string;
   /** For running steps on other nodes. @defaultValue there are no other nodes */

@@ -6,6 +6,7 @@ import {
   PromiseNotFoundError,
   PromiseSettledError,
   RunEndedError,
+  ValidationError,
   WaitTimeoutError,
   WorkflowAlreadyStartedError,
   WorkflowIdConflictError,
@@ -13,11 +14,22 @@ import {
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
+import type { Failure } from "../../model/command.ts";
+import { errorOf } from "../../model/failure.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
 import type { StateHost } from "../apply/state-host.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
+
+/** Restores the error with which another node has answered a call. */
+export function remoteError(failure: Failure): Error {
+  const error = errorOf(failure);
+  if (failure.code !== "ERR_VALIDATION_FAILED") return error;
+  // `errorOf` does not restore this class, and histories replay with that. Too many issues are lost.
+  const { field = "input", issues } = error as Partial<ValidationError>;
+  return new ValidationError({ field, issues: issues ?? [{ message: error.message, path: "" }] });
+}
 
 /**
  * Returns the answer to a start.

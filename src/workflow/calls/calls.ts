@@ -394,6 +394,10 @@ export class GroupCalls implements WorkflowService {
       ...this.#startOptions,
       caughtUp: () => this.#caughtUp(bounds),
       callRun: (...call) => this.#callRun(...call),
+      check: (promise, outcome) =>
+        this.#bounded(bounds, () =>
+          this.queries.checkSettlement(promise, outcome, bounds.timeoutMs),
+        ),
     };
   }
 
@@ -626,6 +630,8 @@ interface PromiseCallOptions {
   readonly ids: IdSource;
   /** Resolves when everything acknowledged before is applied here. */
   readonly caughtUp: () => Promise<void>;
+  /** Applies the promise's schema. */
+  readonly check: (promise: NamedPromise, outcome: Outcome) => Promise<Outcome>;
   readonly callRun: (
     command: CallCommand,
     called: Omit<CallOfRun, "limits">,
@@ -639,17 +645,19 @@ interface PromiseCallOptions {
  * @throws {PromiseNotFoundError}
  * @throws {PromiseSettledError}
  * @throws {RunEndedError}
+ * @throws {ValidationError}
  */
 async function settlePromise(
-  { promiseId, outcome }: { readonly promiseId: string; readonly outcome: Outcome },
+  { promiseId, outcome: sent }: { readonly promiseId: string; readonly outcome: Outcome },
   bounds: CallBounds,
-  { scheduler, host, ids, caughtUp, callRun }: PromiseCallOptions,
+  { scheduler, host, ids, caughtUp, check, callRun }: PromiseCallOptions,
 ): Promise<void> {
   const promise = parsePromiseId(promiseId, "the id of the promise");
   const from = scheduler.now();
   // This node may not know the run yet.
   if (!isPromiseRetained(promise, host.machine)) await caughtUp();
   if (!isPromiseRetained(promise, host.machine)) throw new PromiseNotFoundError();
+  const outcome = promise.hasSchema ? await check(promise, sent) : sent;
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
   await callRun(

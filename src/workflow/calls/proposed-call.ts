@@ -21,7 +21,7 @@ import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
 import { type Command, decodeCommand, type StreamWrite } from "../../model/command.ts";
 import { COMMAND_LEVEL } from "../../model/command-levels.ts";
-import { errorOf, failureOf } from "../../model/failure.ts";
+import { failureOf } from "../../model/failure.ts";
 import { COMMAND_EXTRA_BYTES } from "../../model/limits.ts";
 import { levelOfAll } from "../../model/members.ts";
 import type { DropReason, ReplicatedLog } from "../../model/replicated-log.ts";
@@ -30,6 +30,7 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { StateHost } from "../apply/state-host.ts";
 import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leader/proposals.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
+import { remoteError } from "./call-answers.ts";
 import type { Forwarded, LeaderLink } from "./leader-link.ts";
 import type { UpdateGate } from "./update-calls.ts";
 
@@ -287,7 +288,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         return;
       case "failed":
         // That leader has seen the outcome of all earlier attempts.
-        call.reject(errorOf(outcome.failure));
+        call.reject(remoteError(outcome.failure));
         return;
       default:
         unreachable(outcome);

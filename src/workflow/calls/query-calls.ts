@@ -4,7 +4,9 @@
  *
  * Invariant: unless the query is local, its answer reflects everything that was acknowledged before the query, whichever node gives it.
  */
+import { messageSchema } from "../../api/messages.ts";
 import type { QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
+import { type StandardSchemaV1, withValidated } from "../../api/standard-schema.ts";
 import {
   QueryFailedError,
   UpdateRefusedError,
@@ -14,14 +16,17 @@ import {
 import { raftwork } from "../../gen/raftwork.js";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
-import type { Failure } from "../../model/command.ts";
-import { errorOf, failureOf } from "../../model/failure.ts";
+import type { Failure, Outcome } from "../../model/command.ts";
+import { CHECKED_INPUT_LEVEL } from "../../model/command-levels.ts";
+import { failureOf } from "../../model/failure.ts";
 import { failureFromWire, failureToWire } from "../../model/failure-wire.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { levelOfAll } from "../../model/members.ts";
 import { GRAPH_VENDOR } from "../../model/names.ts";
+import { parseOperationKey } from "../../model/operation-key.ts";
 import { isPublished } from "../../model/published.ts";
 import type { RunName } from "../../model/state-keys.ts";
-import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
+import { decodePayload, encodeChecked, encodePayload } from "../../model/values/payload-codec.ts";
 import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -35,7 +40,7 @@ import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { RunProgress } from "../execution/run-progress.ts";
 import { validateUpdate } from "../execution/updates.ts";
-import { foundRun } from "./call-answers.ts";
+import { foundRun, remoteError } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
   decodeStats,
@@ -111,6 +116,34 @@ export class QueryCalls {
     }
   }
 
+  /**
+   * Applies the schema of a promise to the value that is to settle it. Only the run's function has
+   * the schema, so this is a query.
+   * @throws {ValidationError}
+   */
+  async checkSettlement(
+    promise: RunName & { readonly key: string },
+    outcome: Outcome,
+    timeoutMs: number = SETTLEMENT_MS,
+  ): Promise<Outcome> {
+    if (outcome.type !== "value") return outcome;
+    const { host } = this.#options;
+    await host.caughtUp();
+    const { workflowId, runNumber, key } = promise;
+    const input = encodePayload([key, outcome.payload], { field: "value", limitBytes: Infinity });
+    const run = foundRun(host.machine, { workflowId, runNumber });
+    const payload = await this.queryRun(run, { type: "query", name: SETTLEMENT, input }, timeoutMs);
+    return { type: "value", payload };
+  }
+
+  /** Returns the schemas of an active run's promises by key; none if this node cannot execute it. */
+  async promiseSchemas(run: RunName): Promise<ReadonlyMap<string, StandardSchemaV1>> {
+    const { engine } = this.#options;
+    const asked = await engine.query(run, ({ operations }) => new Map(operations.promiseSchemas));
+    await engine.afterTurn();
+    return asked.type === "answered" ? asked.answer : new Map();
+  }
+
   /** Queries a run that is known here, on any node that can answer. */
   async queryRun(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
     const own = await this.#query(run, question);
@@ -145,7 +178,14 @@ export class QueryCalls {
     const request = decodeQuery(encoded);
     try {
       await host.caughtUp();
-      const own = await this.#query(foundRun(host.machine, request), request);
+      const run = foundRun(host.machine, request);
+      // An older leader would propose the update with its original input.
+      const isTooNew =
+        request.type === "validation" &&
+        this.#schemaOf(run, request) !== undefined &&
+        levelOfAll(host.machine.members().members) < CHECKED_INPUT_LEVEL;
+      if (isTooNew) return encodeQueryResponse({ type: "unable" });
+      const own = await this.#query(run, request);
       return encodeQueryResponse(own.type === "answered" ? own : { type: "unable" });
     } catch (error) {
       return encodeQueryResponse({ type: "failed", failure: failureOf(error) });
@@ -244,10 +284,57 @@ export class QueryCalls {
     this.#endedRuns.close();
   }
 
-  async #query(run: RunName, question: Question): Promise<OwnAnswer> {
+  /** Answers a question on this node. Schemas are applied here, so no caller can bypass them. */
+  async #query(run: RunView, sent: Question): Promise<OwnAnswer> {
+    if (sent.type === "query" && sent.name === SETTLEMENT) return this.#querySettlement(run, sent);
+    const schema = this.#schemaOf(run, sent);
+    const field = `input of ${sent.type === "query" ? "query" : "update"} ${JSON.stringify(sent.name)}`;
+    const input = schema && (await this.#validated({ schema, field }, sent.input));
+    const question = input === undefined ? sent : { ...sent, input };
+    return this.#ask(run, question, (executor) =>
+      sent.type === "query"
+        ? answerQuery(executor, question)
+        : validateUpdate(executor, question, input !== undefined),
+    );
+  }
+
+  async #querySettlement(run: RunView, question: Question): Promise<OwnAnswer> {
+    const sent = decodePayload(question.input, "value");
+    const [key, payload]: unknown[] = Array.isArray(sent) ? sent : [];
+    if (typeof key !== "string" || !(payload instanceof Uint8Array)) {
+      return this.#ask(run, question, (executor) => answerQuery(executor, question));
+    }
+    let schema: StandardSchemaV1 | undefined;
+    const own = await this.#ask(run, question, ({ operations }) => {
+      schema = operations.promiseSchemas?.get(key);
+      return payload;
+    });
+    if (own.type !== "answered" || schema === undefined) return own;
+    const field = `value of promise ${JSON.stringify(parseOperationKey(key).name)}`;
+    return { type: "answered", answer: await this.#validated({ schema, field }, payload) };
+  }
+
+  #schemaOf(run: RunView, { type, name }: Question): StandardSchemaV1 | undefined {
+    const definition = this.#options.registry.get(run.workflowName, run.workflowVersion);
+    return messageSchema(definition?.[type === "query" ? "queries" : "updates"][name]);
+  }
+
+  /** Returns the encoded output of a schema. @throws {ValidationError} */
+  #validated(
+    checked: { readonly schema: StandardSchemaV1; readonly field: string },
+    payload: Uint8Array,
+  ): Uint8Array | Promise<Uint8Array> {
+    const options = { field: checked.field, limitBytes: this.#options.settings.payloadBytesMax };
+    const value = decodePayload(payload, checked.field);
+    return withValidated(checked, value, (output) => encodeChecked(output, options).payload);
+  }
+
+  async #ask(
+    run: RunName,
+    question: Question,
+    ask: (executor: RunExecutor) => Uint8Array,
+  ): Promise<OwnAnswer> {
     const { host, engine, scheduler } = this.#options;
-    const answer = question.type === "query" ? answerQuery : validateUpdate;
-    const ask = (executor: RunExecutor): Uint8Array => answer(executor, question);
     for (;;) {
       await host.loaded();
       const found = foundRun(host.machine, run);
@@ -291,6 +378,10 @@ export class QueryCalls {
 
 /** Name of a query that no workflow handles. */
 const PROBE = "raftwork:probe";
+/** Name of the query that applies a promise's schema. Its input is the key and the encoded value. */
+const SETTLEMENT = "raftwork:settlement";
+/** Time that other nodes get to answer it for a run's call, in ms. The call is retried afterwards. */
+const SETTLEMENT_MS = 5000;
 
 /** Returns the events that a function gets: none after a pause that was never resumed. */
 function untilLastPause(events: readonly RunEvent[]): readonly RunEvent[] {
@@ -355,7 +446,7 @@ class RemoteQueries {
     const answered = await this.#send(nodeId, encoded, leftMs);
     if (answered instanceof Error) return answered;
     const answer = decodeQueryResponse(answered);
-    if (answer.type === "failed") throw errorOf(answer.failure);
+    if (answer.type === "failed") throw remoteError(answer.failure);
     return answer.type === "answered" ? answer.answer : null;
   }
 

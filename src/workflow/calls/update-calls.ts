@@ -135,6 +135,15 @@ function endedWithoutResult({ workflowId, name }: AwaitedUpdate): RunEndedError 
 
 /** Validation timeout in ms. After it the update is retried, at the current leader. */
 const VALIDATION_MS = 5000;
+/** A number that no run has. */
+const NO_RUN = Number.MAX_SAFE_INTEGER;
+
+/** An update that may be proposed. */
+interface Passed {
+  /** The next update need not wait for this one. */
+  readonly isFree: boolean;
+  readonly changes?: Partial<Update> | undefined;
+}
 
 export interface UpdateGateOptions {
   readonly host: StateHost;
@@ -160,13 +169,11 @@ export class UpdateGate {
   ): Promise<Forwarded> {
     const leave = await this.#enter(update.workflowId);
     try {
-      const found = await this.#validated(update);
-      if (found === "late") return { type: "refused" };
-      if (found === "free") leave();
-      const isUnvalidated = found === "early";
-      return await (isUnvalidated
-        ? propose(encodeCommand({ ...update, isUnvalidated }))
-        : propose());
+      const passed = await this.#validated(update);
+      if (passed === null) return { type: "refused" };
+      const { isFree, changes } = passed;
+      if (isFree) leave();
+      return await propose(changes && encodeCommand({ ...update, ...changes }));
     } catch (error) {
       return { type: "failed", failure: failureOf(error) };
     } finally {
@@ -189,30 +196,37 @@ export class UpdateGate {
     };
   }
 
-  /**
-   * Validates an update; rejects if it is refused. `free`: the next one need not wait for this one. `early`: the run's function has
-   * not been called. `late`: no node answered, or the run is not ready for it yet.
-   */
-  async #validated(update: Update): Promise<"free" | "checked" | "early" | "late"> {
+  /** Validates an update; rejects if it is refused. Null if no node answered, or the run is not ready. */
+  async #validated(update: Update): Promise<Passed | null> {
     const { host, query } = this.#options;
     try {
       await host.caughtUp();
     } catch {
-      return "late";
+      return null;
     }
     const { name, payload: input } = update;
     const run = host.machine.targetRun(update);
-    // The state machine answers these itself: the run is not running, or the update is a repeat.
-    if (run?.status !== "running" || host.machine.requestResult(update) !== undefined)
-      return "free";
-    const isOther = update.workflowName !== undefined && update.workflowName !== run.workflowName;
-    if (isOther) return "free";
+    const isOther = update.workflowName !== undefined && update.workflowName !== run?.workflowName;
+    // The state machine refuses these itself. A run that starts meanwhile must not get the update.
+    if (run?.status !== "running" || isOther) {
+      return { isFree: true, changes: { runNumber: run?.runNumber ?? NO_RUN, follow: undefined } };
+    }
+    // It answers a repeat too. A refused update may be sent again with its id.
+    const first = host.machine.requestResult(update);
+    if (first?.type === "call" && (first.outcome === "done" || update.keepId !== true)) {
+      return { isFree: true };
+    }
     const asked = query(run, { type: "validation", name, input }, VALIDATION_MS);
     const answer = await this.#withTimeout(asked);
-    if (answer === null || answer.length === 0) return "late";
-    const found = decodePayload(answer, "the answer of a validator");
-    if (found === "early") return found;
-    return found === true ? "checked" : "free";
+    if (answer === null || answer.length === 0) return null;
+    const decoded = decodePayload(answer, "the answer of a validator");
+    const [found, payload] = (Array.isArray(decoded) ? decoded : [decoded]) as [
+      unknown,
+      Uint8Array?,
+    ];
+    const changes = payload && { payload };
+    if (found === "early") return { isFree: false, changes: { ...changes, isUnvalidated: true } };
+    return { isFree: found !== true, changes };
   }
 
   /** Resolves with null on timeout, or if no node has the definition yet. */

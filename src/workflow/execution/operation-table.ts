@@ -1,4 +1,5 @@
 /** The pending operations of one run on this node, and what a cancellation does to them. */
+import type { StandardSchemaV1 } from "../../api/standard-schema.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { SmallMap } from "../../util/small-map.ts";
@@ -36,6 +37,8 @@ export class OperationTable {
 
   /** Durable promises that were cancelled, until the leader has looked at them. */
   cancelledPromises: Operation[] | null = null;
+  /** Schemas of the durable promises that no caller has settled, by key. Set on first use. */
+  declare promiseSchemas?: Map<string, StandardSchemaV1>;
 
   /** True if no operation is pending. */
   get isEmpty(): boolean {

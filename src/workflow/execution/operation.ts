@@ -23,6 +23,7 @@ import type {
 import { errorOf, isInstance } from "../../model/failure.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
+import type { RunName } from "../../model/state-keys.ts";
 import type { RowSource } from "../../model/state-rows.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
@@ -71,6 +72,8 @@ export interface SendHost {
   readonly client: () => NewestWorkflows;
   /** Whether some node has this version of a workflow. */
   knowsWorkflow(name: string, version: number): boolean;
+  /** Applies the schema of a promise to the value that is to settle it. */
+  checkSettlement(promise: RunName & { readonly key: string }, outcome: Outcome): Promise<Outcome>;
 }
 
 /** The run and operation that make a call to another run. */

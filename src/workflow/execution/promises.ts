@@ -1,8 +1,9 @@
 /** Durable promises, which are settled from outside the function: creating them, settling them from a run, and their ids. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import { describeValue } from "../../api/options.ts";
+import { describeValue, optionsObject } from "../../api/options.ts";
 import type { DurablePromise } from "../../api/promise.ts";
+import { checkSchema, type StandardSchemaV1 } from "../../api/standard-schema.ts";
 import {
   InvalidArgumentError,
   PromiseNotFoundError,
@@ -23,24 +24,45 @@ import { type RunName, runKey } from "../../model/state-keys.ts";
 import { readValue } from "../../model/state-rows.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import type { Duration } from "../../util/duration.ts";
-import type { SendOrigin } from "./operation.ts";
+import type { Operation, SendOrigin } from "./operation.ts";
 import { checkSent, encodedNow } from "./run-calls.ts";
 import { countedAs } from "./scope.ts";
 import { type ScopeCalls, waitWork } from "./scope-calls.ts";
 import { sendIds } from "./send-ids.ts";
 
+/** Options of `ctx.promise`. */
+export interface PromiseOptions {
+  readonly timeout?: Duration | undefined;
+  readonly schema?: StandardSchemaV1 | undefined;
+}
+
 /** `ctx.promise`. */
 export function makePromise<T>(
   calls: ScopeCalls,
   name: string,
-  options: { timeout: Duration } | undefined,
-): DurablePromise<T | undefined> {
+  options: PromiseOptions | undefined,
+): DurablePromise<T> {
   assertWellFormed(name, "ctx.promise: name");
-  const work = waitWork("ctx.promise", options);
-  const { key, promise } = calls.create(countedAs("promise", name), { name, work });
-  calls.executor.operations.promised(key);
-  const id = promiseId(calls.executor.run, key);
-  return Object.freeze({ id, value: promise as Promise<T | undefined> });
+  const field = "ctx.promise: options";
+  const { timeout, ...rest } = optionsObject(field, options, { known: ["timeout", "schema"] });
+  const schema = checkSchema(rest.schema, `${field}.schema`);
+  const work = waitWork("ctx.promise", timeout === undefined ? undefined : { timeout });
+  const { operations, run } = calls.executor;
+  // The schema of a promise that timed out or was cancelled stays: its link may settle a fork.
+  const forget = (value?: unknown): unknown => {
+    operations.promiseSchemas?.delete(key);
+    return value;
+  };
+  const hooks = schema && { map: forget, failed: forget };
+  const { key, promise }: Operation = calls.create(countedAs("promise", name), {
+    name,
+    work,
+    hooks,
+  });
+  operations.promised(key);
+  if (schema !== undefined) (operations.promiseSchemas ??= new Map()).set(key, schema);
+  const id = promiseId(run, key, schema !== undefined);
+  return Object.freeze({ id, value: promise as Promise<T> });
 }
 
 /** `ctx.resolvePromise`. */
@@ -66,14 +88,16 @@ export function rejectOther(calls: ScopeCalls, id: string, error: unknown): Prom
 function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promise<void> {
   const promise = parsePromiseId(id, "the id of the promise");
   const { workflowId, runNumber, key: promiseKey } = promise;
-  // oxlint-disable-next-line typescript/require-await -- async, so that a throw becomes a rejection
   const prepare = async ({ run, key, host }: SendOrigin): Promise<PromiseSettled> => {
     // The id arrived through the log, so the start of the run that made it is already applied.
     const record = readValue(host.state, runKey(promise), decodeRunRecord);
     if (record === undefined || !isMadeBy(promise, record.runId)) throw new PromiseNotFoundError();
     const { requestId } = sendIds(run.runId, key);
     const settled = { type: "PromiseSettled", workflowId, runNumber, requestId } as const;
-    return { ...settled, key: promiseKey, outcome: outcomeOf() };
+    const outcome = promise.hasSchema
+      ? await host.checkSettlement(promise, outcomeOf())
+      : outcomeOf();
+    return { ...settled, key: promiseKey, outcome };
   };
   const answered = (event: Sent | ChildEnded): void => {
     if (event.type === "Sent" && event.outcome === "repeated") {
@@ -84,7 +108,7 @@ function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promis
     checkSent(event, { workflowId, runNumber, workflow: null, call, historyLimits });
   };
   const name = parseOperationKey(promiseKey).name ?? "";
-  const work = { type: "send", child: null, prepare } as const;
+  const work = { type: "send", child: null, prepare, retries: promise.hasSchema } as const;
   const operation = calls.create(countedAs("send", name), { name, work, hooks: { answered } });
   return operation.promise as Promise<void>;
 }
@@ -92,22 +116,32 @@ function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promis
 // A promise id is safe to put in a URL. It names the run and the promise's key, and has a token that proves that the run made it.
 //
 // Invariant: the id of one promise does not allow forging another. The token is derived from the run id, which no promise id reveals.
+// The token also covers the mark of a schema, so a caller cannot skip the check by removing it.
 
 /** A parsed promise id. */
 export interface NamedPromise extends RunName {
   readonly key: string;
   readonly token: Uint8Array;
+  /** The run's function must check a value first. Older members refuse such an id. */
+  readonly hasSchema: boolean;
 }
 
 const PREFIX = "rwp_";
 const FORM = /^rwp_[\w-]+$/;
 /** Cannot occur in a name or a workflow id. */
 const SEPARATOR = "\u0000";
+const SCHEMA_MARK = "s";
 
 /** Builds the id of a run's promise. */
-function promiseId(run: RunName & { readonly runId: Uint8Array }, key: string): string {
-  const name = [run.runNumber, key, run.workflowId].join(SEPARATOR);
-  const bytes = Buffer.concat([tokenOf(run.runId, key), Buffer.from(name)]);
+function promiseId(
+  run: RunName & { readonly runId: Uint8Array },
+  key: string,
+  hasSchema: boolean,
+): string {
+  const name = [run.runNumber, key, run.workflowId, ...(hasSchema ? [SCHEMA_MARK] : [])].join(
+    SEPARATOR,
+  );
+  const bytes = Buffer.concat([tokenOf(run.runId, key, hasSchema), Buffer.from(name)]);
   return PREFIX + bytes.toString("base64url");
 }
 
@@ -122,9 +156,11 @@ export function parsePromiseId(id: string, field: string): NamedPromise {
     const parts = bytes.toString("utf8", ID_BYTES).split(SEPARATOR);
     const [number = "", key = "", workflowId = ""] = parts;
     const runNumber = Number(number);
-    if (parts.length === 3 && Number.isSafeInteger(runNumber) && runNumber > 0) {
+    const hasSchema = parts[3] === SCHEMA_MARK;
+    if (parts.length === (hasSchema ? 4 : 3) && Number.isSafeInteger(runNumber) && runNumber > 0) {
       const token = bytes.subarray(0, ID_BYTES);
-      if (isPromiseKey(key) && workflowId !== "") return { workflowId, runNumber, key, token };
+      if (isPromiseKey(key) && workflowId !== "")
+        return { workflowId, runNumber, key, token, hasSchema };
     }
   }
   throw new InvalidArgumentError({
@@ -137,10 +173,11 @@ export function parsePromiseId(id: string, field: string): NamedPromise {
 }
 
 /** True when the run with this id has made the promise. */
-export function isMadeBy({ key, token }: NamedPromise, runId: Uint8Array): boolean {
-  return timingSafeEqual(tokenOf(runId, key), token);
+export function isMadeBy({ key, token, hasSchema }: NamedPromise, runId: Uint8Array): boolean {
+  return timingSafeEqual(tokenOf(runId, key, hasSchema), token);
 }
 
-function tokenOf(runId: Uint8Array, key: string): Uint8Array {
-  return createHash("sha256").update(runId).update(key).digest().subarray(0, ID_BYTES);
+function tokenOf(runId: Uint8Array, key: string, hasSchema: boolean): Uint8Array {
+  const signed = hasSchema ? key + SEPARATOR + SCHEMA_MARK : key;
+  return createHash("sha256").update(runId).update(signed).digest().subarray(0, ID_BYTES);
 }

@@ -37,7 +37,7 @@ import { AgentHost } from "./agent-host.ts";
 import { setAttributes } from "./attributes.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { GraphHost } from "./graph-host.ts";
-import { makePromise, rejectOther, resolveOther } from "./promises.ts";
+import { makePromise, type PromiseOptions, rejectOther, resolveOther } from "./promises.ts";
 import { handleQueries } from "./queries.ts";
 import { openVariable } from "./replicated-var.ts";
 import { getOther, type ScheduledStart, startChild, startOther } from "./run-calls.ts";
@@ -228,12 +228,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return this.#executor.trackPart(mapped, this.#calls.scope);
   }
 
-  promise<T = unknown>(name: string): DurablePromise<T>;
-  promise<T = unknown>(name: string, options: { timeout: Duration }): DurablePromise<T | undefined>;
-  promise<T = unknown>(
-    name: string,
-    options?: { timeout: Duration },
-  ): DurablePromise<T | undefined> {
+  promise<T = unknown>(name: string, options?: PromiseOptions): DurablePromise<T> {
     this.#executor.enter("ctx.promise()");
     return makePromise<T>(this.#calls, name, options);
   }

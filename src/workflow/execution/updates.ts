@@ -144,12 +144,17 @@ async function answer(
 
 /**
  * Runs the validator of an update, if it has one. Returns a payload that says whether it has, "early" if that is not known yet, or QUERY_NEXT_RUN if it must be asked again.
- * The run must be between two turns.
+ * With `isChecked`, the input is the output of a schema, and the payload is a pair of that answer
+ * and the input. The run must be between two turns.
  * @throws {UpdateRefusedError} when the validator throws.
  * @throws {HandlerNotFoundError}
  * @throws {RunEndedError}
  */
-export function validateUpdate(executor: RunExecutor, { name, input }: Question): Uint8Array {
+export function validateUpdate(
+  executor: RunExecutor,
+  { name, input }: Question,
+  isChecked: boolean,
+): Uint8Array {
   const { workflowId } = executor.run;
   if (executor.continuation.defers || executor.signals.verdict !== null) return QUERY_NEXT_RUN;
   // The function has ended, so its validator would check stale state.
@@ -176,7 +181,8 @@ export function validateUpdate(executor: RunExecutor, { name, input }: Question)
   }
   const { isCalled, rules } = executor.call;
   const found = !isCalled && rules >= 2 ? "early" : validate !== undefined;
-  return encodeChecked(found, { field: VERDICT, limitBytes: Infinity }).payload;
+  return encodeChecked(isChecked ? [found, input] : found, { field: VERDICT, limitBytes: Infinity })
+    .payload;
 }
 
 const VERDICT = "the answer of a validator";
