@@ -1,58 +1,31 @@
-import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import LongestFirst from "./test/support/longest-first.ts";
 
-// The three suites are described in test/support/suite.ts.
+// A file's suffix decides its suite. Each suite includes the one before it.
 const isSlow = process.env["RAFTWORK_SLOW"] === "1";
 const isFull = process.env["RAFTWORK_FULL"] === "1";
-/** Matches a quick test that has a longer form: it imports suite.ts, or a module built on it. */
-const HAS_LONG_FORM = /from "[./\w]*\/(suite|seeds|modes|fuzz)\.ts"/;
-const root = fileURLToPath(new URL("test/", import.meta.url));
-const files = readdirSync(root, { recursive: true, encoding: "utf8" });
+const suffix = `@(test${isSlow ? "|slow" : ""}${isFull ? "|full" : ""}).ts`;
 
-/** Quick tests that need a process of their own: they replace its error handlers or modules, or measure its memory. */
-const ISOLATED = [
-  "fuzz/bytes.test.ts",
-  "testing/fake-timers.test.ts",
-  "transport/hostile.test.ts",
-  "workflow/hostile.test.ts",
-  "workflow/rejections.test.ts",
+/** The slow and full files of these folders run on virtual time. The others use real time. */
+const VIRTUAL = "test/{cluster,graph,machine,replica,scenarios,simulation,workflow}/**";
+/** These files replace the error handlers or modules of their process, or measure its memory. */
+const ISOLATED = `test/**/*.isolated.${suffix}`;
+
+const projects = [
+  {
+    name: "shared",
+    include: ["test/**/*.test.ts", `${VIRTUAL}/*.${suffix}`],
+    exclude: [ISOLATED],
+    // What one file has loaded and compiled serves the next one.
+    isolate: false,
+  },
+  { name: "isolated", include: [ISOLATED] },
+  {
+    name: "real",
+    include: [`test/**/*.${suffix}`],
+    exclude: ["**/*.test.ts", VIRTUAL, ISOLATED],
+  },
 ];
-
-/** Slow tests that measure memory, and fuzzers. */
-const MEASURED =
-  /^(endurance|fuzz|util)\/|^packages\/resident-bytes\.|^runtime\/(bulk|many-runs|sleeping-runs|waiting-starts)\./;
-/** Slow tests with real processes, disks and clocks. They spend much of their time waiting. */
-const REAL =
-  /^(ai|cli|crash|examples|packages|page|postgres|processes|released|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
-/** A slow test that counts the objects of its process. */
-const COUNTING = "cluster/ancestors-graft.test.ts";
-
-function isInSlowSuite(file: string): boolean {
-  if (file.endsWith(".slow.ts")) return true;
-  if (file.endsWith(".full.ts")) return isFull;
-  if (!file.endsWith(".test.ts") || (file.startsWith("fuzz/") && !isFull)) return false;
-  return HAS_LONG_FORM.test(readFileSync(root + file, "utf8"));
-}
-
-/** The project of a file, or null if this suite does not run it. `.ci/run` runs the projects of the slow suite in two lanes. */
-function projectOf(file: string): string | null {
-  if (!isSlow) {
-    if (!file.endsWith(".test.ts")) return null;
-    return ISOLATED.includes(file) ? "alone" : "shared";
-  }
-  if (!isInSlowSuite(file)) return null;
-  if (MEASURED.test(file)) return "measured";
-  if (REAL.test(file)) return "real";
-  return file.endsWith(".test.ts") && ![COUNTING, ...ISOLATED].includes(file) ? "shared" : "alone";
-}
-
-const projects = new Map<string, string[]>([["shared", []]]);
-for (const file of files) {
-  const name = projectOf(file.replaceAll("\\", "/"));
-  if (name !== null) projects.set(name, [...(projects.get(name) ?? []), `test/${file}`]);
-}
 
 export default defineConfig({
   resolve: {
@@ -80,11 +53,6 @@ export default defineConfig({
     // Unhandled rejections and uncaught exceptions fail the run: that is how a lost promise is found.
     dangerouslyIgnoreUnhandledErrors: false,
     reporters: [isSlow ? "default" : "minimal", "./test/support/reporter.ts"],
-    sequence: { sequencer: LongestFirst },
-    // What one file has loaded and compiled serves the next one: a quarter of the time. The other projects have a process for each file.
-    projects: [...projects].map(([name, include]) => ({
-      extends: true,
-      test: { name, include, isolate: name !== "shared" },
-    })),
+    projects: projects.map((test) => ({ extends: true, test })),
   },
 });

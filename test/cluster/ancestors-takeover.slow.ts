@@ -4,7 +4,6 @@ import { afterEach, describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowFailedError } from "../../src/errors/index.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { slowTest } from "../support/suite.ts";
 import { EachNodeCluster, type EachNodeOptions, NODES, Seen } from "./each-node.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
@@ -39,90 +38,81 @@ async function endingOf(at: EachNodeCluster, nodeId: string, workflowId: string)
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  slowTest(
-    "R12: five leaders die in turn, all runs finish, and no side effect happens more often than allowed",
-    async () => {
-      const outside = new Outside();
-      const walk = defineWalk(outside, pause);
-      const at = await form({ seed, onStep: outside.started, workflowsOf: () => [walk] });
-      const dice = new SeededRandom(seed);
-      const ids = Array.from({ length: 8 }, (_, run) => `w${run}`);
-      const starts = ids.map((workflowId, run) => {
-        const input = { seed: seed * 100 + run, length: 25 };
-        return at.node(NODES[run % 3] ?? "").startWorkflow(walk, input, { workflowId });
-      });
-      await at.wait(Promise.all(starts));
-      const leaders: string[] = [];
-      for (let death = 0; death < 5; death += 1) {
-        await at.advance(40 + dice.next() * 80);
-        const leader = await at.waitForLeader();
-        leaders.push(leader);
-        outside.leaderLost();
-        at.kill(leader);
-        const diedAt = at.scheduler.now();
-        // Two of three elect again, every time.
-        await at.waitForLeader();
-        expect(at.scheduler.now() - diedAt).toBeLessThan(1000);
-        await at.advance(dice.next() * 60);
-        await at.wait(at.begin(leader));
+  test("R12: five leaders die in turn, all runs finish, and no side effect happens more often than allowed", async () => {
+    const outside = new Outside();
+    const walk = defineWalk(outside, pause);
+    const at = await form({ seed, onStep: outside.started, workflowsOf: () => [walk] });
+    const dice = new SeededRandom(seed);
+    const ids = Array.from({ length: 8 }, (_, run) => `w${run}`);
+    const starts = ids.map((workflowId, run) => {
+      const input = { seed: seed * 100 + run, length: 25 };
+      return at.node(NODES[run % 3] ?? "").startWorkflow(walk, input, { workflowId });
+    });
+    await at.wait(Promise.all(starts));
+    const leaders: string[] = [];
+    for (let death = 0; death < 5; death += 1) {
+      await at.advance(40 + dice.next() * 80);
+      const leader = await at.waitForLeader();
+      leaders.push(leader);
+      outside.leaderLost();
+      at.kill(leader);
+      const diedAt = at.scheduler.now();
+      // Two of three elect again, every time.
+      await at.waitForLeader();
+      expect(at.scheduler.now() - diedAt).toBeLessThan(1000);
+      await at.advance(dice.next() * 60);
+      await at.wait(at.begin(leader));
+    }
+    for (const id of NODES) {
+      for (const run of ids) {
+        expect(await at.wait(at.node(id).getRun(run).waitForCompletion())).toBeInstanceOf(Array);
       }
-      for (const id of NODES) {
-        for (const run of ids) {
-          expect(await at.wait(at.node(id).getRun(run).waitForCompletion())).toBeInstanceOf(Array);
-        }
-      }
-      expect(new Set(leaders).size).toBeGreaterThan(1);
-      expect(outside.wrong).toEqual([]);
-      await at.converge();
-      const [first, ...others] = await Promise.all(NODES.map((id) => historiesOf(at, id, ids)));
-      for (const other of others) expect(other).toEqual(first);
-    },
-  );
+    }
+    expect(new Set(leaders).size).toBeGreaterThan(1);
+    expect(outside.wrong).toEqual([]);
+    await at.converge();
+    const [first, ...others] = await Promise.all(NODES.map((id) => historiesOf(at, id, ids)));
+    for (const other of others) expect(other).toEqual(first);
+  });
 
-  slowTest(
-    "R13: an unreachable member, dead or unresponsive, neither slows nor stops the other nodes",
-    async () => {
-      const at = await form({
-        seed,
-        workflowsOf: () => [
-          defineWorkflow({ name: "count", version: 1 }, async (ctx, steps: number) => {
-            let sum = 0;
-            for (let step = 0; step < steps; step += 1) sum += await ctx.step("one", () => 1);
-            return sum;
-          }),
-        ],
-      });
-      const leader = at.leader ?? "";
-      const client = at.node(leader);
-      const countMs = async (): Promise<number> => {
-        const from = at.scheduler.now();
-        expect(await at.wait(client.runWorkflow("count", 100))).toBe(100);
-        return at.scheduler.now() - from;
-      };
-      const wholeMs = await countMs();
-      const gone = at.follower;
-      at.kill(gone);
-      for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
-      await at.wait(at.begin(gone));
-      await at.converge();
-      // It receives but cannot send; then the other way round.
-      for (const isDeaf of [false, true]) {
-        for (const other of NODES.filter((id) => id !== gone)) {
-          at.network.cut(isDeaf ? other : gone, isDeaf ? gone : other);
-        }
-        for (let round = 0; round < 5; round += 1)
-          expect(await countMs()).toBeLessThan(2 * wholeMs);
-        await at.advance(10_000);
-        expect(await countMs()).toBeLessThan(2 * wholeMs);
-        at.network.healAll();
-        await at.until(
-          () => at.core(gone).group.appliedIndex === at.core(leader).group.appliedIndex,
-        );
+  test("R13: an unreachable member, dead or unresponsive, neither slows nor stops the other nodes", async () => {
+    const at = await form({
+      seed,
+      workflowsOf: () => [
+        defineWorkflow({ name: "count", version: 1 }, async (ctx, steps: number) => {
+          let sum = 0;
+          for (let step = 0; step < steps; step += 1) sum += await ctx.step("one", () => 1);
+          return sum;
+        }),
+      ],
+    });
+    const leader = at.leader ?? "";
+    const client = at.node(leader);
+    const countMs = async (): Promise<number> => {
+      const from = at.scheduler.now();
+      expect(await at.wait(client.runWorkflow("count", 100))).toBe(100);
+      return at.scheduler.now() - from;
+    };
+    const wholeMs = await countMs();
+    const gone = at.follower;
+    at.kill(gone);
+    for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
+    await at.wait(at.begin(gone));
+    await at.converge();
+    // It receives but cannot send; then the other way round.
+    for (const isDeaf of [false, true]) {
+      for (const other of NODES.filter((id) => id !== gone)) {
+        at.network.cut(isDeaf ? other : gone, isDeaf ? gone : other);
       }
-      expect(at.leader).toBe(leader);
-      expect(at.lines.filter(({ level }) => level === "error")).toEqual([]);
-    },
-  );
+      for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
+      await at.advance(10_000);
+      expect(await countMs()).toBeLessThan(2 * wholeMs);
+      at.network.healAll();
+      await at.until(() => at.core(gone).group.appliedIndex === at.core(leader).group.appliedIndex);
+    }
+    expect(at.leader).toBe(leader);
+    expect(at.lines.filter(({ level }) => level === "error")).toEqual([]);
+  });
 
   test("R14: a follower that lags when a run ends also finishes the run and frees its memory", async () => {
     const seen = new Seen();
@@ -186,7 +176,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  slowTest("R16: finished runs are removed from every node and from snapshots", async () => {
+  test("R16: finished runs are removed from every node and from snapshots", async () => {
     const at = await form({
       seed,
       trailingEntries: 5,

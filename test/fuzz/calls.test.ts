@@ -7,7 +7,7 @@ import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { InvalidArgumentError, RaftworkError } from "../../src/errors/index.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { FUZZ_TEST_MS, fuzzing, fuzzSeeds } from "./fuzz.ts";
 import { oddCall } from "./odd-calls.ts";
 import { oddContextCall } from "./odd-context.ts";
@@ -44,7 +44,7 @@ async function expectAlive(runtime: TestRuntime, count: number): Promise<void> {
 }
 
 describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
-  slowTest(
+  fullTest(
     "from outside: each works or reports what is wrong",
     async () => {
       await using runtime = await TestRuntime.open({ workflows: [echo, waiting, bystander], seed });
@@ -66,7 +66,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
     FUZZ_TEST_MS,
   );
 
-  slowTest(
+  fullTest(
     "from inside a run: each works, or fails that run with the reason",
     async () => {
       let calls: readonly (typeof oddContextCall extends fc.Arbitrary<infer Call>

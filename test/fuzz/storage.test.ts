@@ -18,7 +18,7 @@ import type { StorageBackend } from "../../src/storage/table/key-value-store.ts"
 import { framesOf } from "../storage/journals.ts";
 import { ALONE, entry, IDENTITY, part, write as writeParts } from "../storage/support.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { FUZZ_TEST_MS, fuzzing, fuzzSeeds, hostile } from "./fuzz.ts";
 
 const INPUTS = 500;
@@ -139,7 +139,7 @@ describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
     FUZZ_TEST_MS,
   );
 
-  slowTest(
+  fullTest(
     "of a node's state are read, or stop that node with a typed error",
     async () => {
       const rows = await rowsOf((await makeNode(seed)).disk("n1"));

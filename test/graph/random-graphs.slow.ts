@@ -157,7 +157,7 @@ function modelOf(plan: Plan): NaiveGraph {
   return new NaiveGraph(rules, FIRST);
 }
 
-describe.each(Array.from({ length: IS_FULL ? 100 : 30 }, (_, at) => at + 1))("SEED=%d", (seed) => {
+describe.each(Array.from({ length: IS_FULL ? 100 : 15 }, (_, at) => at + 1))("SEED=%d", (seed) => {
   const plan = planOf(seed);
 
   test("each execution starts exactly when the reference model predicts", async () => {

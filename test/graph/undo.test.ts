@@ -27,7 +27,7 @@ function charge(ledger: string[], rest: object = {}): object {
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   test("a node that waits for its retry does not run once the graph has failed", async () => {
-    await using runtime = await TestRuntime.open({ replay });
+    await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
     const ledger: string[] = [];
     const slowly = ({ attempt }: StepContext) => {
       if (attempt === 1) throw new RetryAfter("1h");
@@ -51,7 +51,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   test.each(["fails", "is cancelled"])(
     "a graph that %s waits for its attempts in flight, then undoes them",
     async (how) => {
-      await using runtime = await TestRuntime.open({ replay });
+      await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
       const ledger: string[] = [];
       const bank = deferred();
       const slow = (effect: string) => () => bank.promise.then(() => void ledger.push(effect));
@@ -84,7 +84,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   test.each(APIS)(
     "with %s and nothing to undo, a failure aborts the running nodes and waits for them",
     async (api) => {
-      await using runtime = await TestRuntime.open({ replay });
+      await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
       const ledger: string[] = [];
       const stopped = deferred();
       const execute = async ({ abortSignal }: GraphNodeContext) => {
@@ -107,7 +107,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   );
 
   test("a compensation has the options of its node, and fails a cancelled run if it fails for good", async () => {
-    await using runtime = await TestRuntime.open({ replay });
+    await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
     const ledger: string[] = [];
     const compensate = () => {
       ledger.push("release");
@@ -130,7 +130,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   ])(
     "the open saga of a flow node is undone before the nodes when %s",
     async (how, message, isDown) => {
-      await using runtime = await TestRuntime.open({ replay });
+      await using runtime = await TestRuntime.open({ replay, stepGrace: "1ms" });
       const ledger: string[] = [];
       const flow = async (ctx: GraphFlowContext) => {
         ctx.onSignal("bad", () => Promise.reject(new Error("bad signal")));

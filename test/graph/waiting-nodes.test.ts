@@ -54,7 +54,11 @@ describe.each(APIS)("with %s", (api) => {
   });
 
   test("canStart holds when the node starts, also after a wait for capacity", async () => {
-    await using runtime = await TestRuntime.open({ graphNodeConcurrency: 1, replay: "always" });
+    await using runtime = await TestRuntime.open({
+      stepGrace: "1ms",
+      graphNodeConcurrency: 1,
+      replay: "always",
+    });
     const seen: Order[] = [];
     const first = deferred();
     const start = graphOf<Order>(api, runtime, {
@@ -107,7 +111,7 @@ describe.each(APIS)("with %s", (api) => {
   test.each([{}, { canStart: () => true }])(
     "the priority of a next node counts under graphNodeConcurrency",
     async (rules) => {
-      await using runtime = await TestRuntime.open({ graphNodeConcurrency: 1 });
+      await using runtime = await TestRuntime.open({ stepGrace: "1ms", graphNodeConcurrency: 1 });
       const order: number[] = [];
       const first = deferred();
       const run = async (_state: object, priority: number) => {

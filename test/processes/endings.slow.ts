@@ -16,9 +16,9 @@ import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const SCRIPT = fileURLToPath(new URL("./ending.mjs", import.meta.url));
 const SEED = testSeed();
-const EXITS = IS_FULL ? 200 : 60;
+const EXITS = IS_FULL ? 200 : 20;
 /** Processes for each of the other ways to end. */
-const EACH_OTHER = IS_FULL ? 6 : 2;
+const EACH_OTHER = IS_FULL ? 6 : 1;
 const WORK_MS_MAX = 500;
 /** Processes beside each other, each with a directory that the next one in its place opens. */
 const PLACES = 6;

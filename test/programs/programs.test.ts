@@ -1,7 +1,7 @@
 // Goal: features stay right when they meet. Method: generated programs run on virtual time, and an oracle judges the ledger of their
 // effects. `npm run sim:programs -- --seed N` shrinks a failing one. `.ci/run --full programs` tries new seeds.
 import { expect, test } from "vitest";
-import { IS_SLOW } from "../support/suite.ts";
+import { cases, IS_SLOW, some } from "../support/suite.ts";
 import { violationsOf } from "./check.ts";
 import { programOf } from "./grammar.ts";
 
@@ -9,12 +9,13 @@ function range(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-// The gate runs the quick suite too, so the slow suite does not repeat it.
-const [nodes, seeds] = IS_SLOW ? [3, range(1001, 36)] : [1, range(1, 200)];
+// The first 200 include the seeds that catch the planted bugs.
+const ON_ONE_NODE = range(1, cases(200)).map((seed) => [seed, 1] as const);
+const ON_THREE = IS_SLOW ? some(range(1001, 36), 12).map((seed) => [seed, 3] as const) : [];
 
-test.each(seeds)(
-  `a generated program keeps the rules (--seed %d --nodes ${nodes})`,
-  async (seed) => {
+test.each([...ON_ONE_NODE, ...ON_THREE])(
+  "a generated program keeps the rules (--seed %d --nodes %d)",
+  async (seed, nodes) => {
     expect(await violationsOf(programOf(seed), nodes)).toEqual([]);
   },
 );

@@ -14,7 +14,6 @@ import { BootRecords } from "../../src/runtime/watch/crash-loop-guard.ts";
 import { TurnWatch } from "../../src/runtime/watch/turn-watch.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { slowTest } from "../support/suite.ts";
 
 /** Timeout of a wait, reached only if its condition never holds. */
 const PATIENT = { timeout: 30_000 };
@@ -229,10 +228,8 @@ test("turnTimeout: a turn that returns late is reported, but its run is not bloc
   expect(existsSync(join(dataDir, "SUSPECTS"))).toBe(false);
 });
 
-slowTest(
-  "a run that kills the process whenever it is loaded is eventually identified, and others continue",
-  async () => {
-    const script = `
+test("a run that kills the process whenever it is loaded is eventually identified, and others continue", async () => {
+  const script = `
     const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => ctx.waitForSignal("go"));
     const killer = defineWorkflow({ name: "spinner", version: 1 }, async (ctx) => {
       await ctx.step("before", () => 1);
@@ -243,19 +240,18 @@ slowTest(
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });
     await runtime.getRun("kills").waitForCompletion();
   `;
-    for (let life = 0; life < 4; life += 1) {
-      expect((await new Life({}, script).ended).signal).toBe("SIGKILL");
-    }
-    await using runtime = await open();
-    await runtime.events.once("runBlocked");
-    expect((await runtime.getRun("kills").describe()).waitingFor).toBe("blocked");
-    const other = runtime.getRun(waiter, "waits");
-    await other.signal("go", "unharmed");
-    expect(await other.waitForCompletion()).toBe("unharmed");
-    await runtime.getRun(mended, "kills").retry();
-    expect(await runtime.getRun(mended, "kills").waitForCompletion()).toBe("went on");
-  },
-);
+  for (let life = 0; life < 4; life += 1) {
+    expect((await new Life({}, script).ended).signal).toBe("SIGKILL");
+  }
+  await using runtime = await open();
+  await runtime.events.once("runBlocked");
+  expect((await runtime.getRun("kills").describe()).waitingFor).toBe("blocked");
+  const other = runtime.getRun(waiter, "waits");
+  await other.signal("go", "unharmed");
+  expect(await other.waitForCompletion()).toBe("unharmed");
+  await runtime.getRun(mended, "kills").retry();
+  expect(await runtime.getRun(mended, "kills").waitForCompletion()).toBe("went on");
+});
 
 test("a run that spins in its first turn, before anything of it is saved, is blocked after a restart", async () => {
   const script = `
@@ -274,10 +270,8 @@ test("a run that spins in its first turn, before anything of it is saved, is blo
   expect(await run.waitForCompletion()).toBe("went on");
 });
 
-slowTest(
-  "a run that kills the process in its first turn is eventually identified, and others continue",
-  async () => {
-    const script = (start: string): string => `
+test("a run that kills the process in its first turn is eventually identified, and others continue", async () => {
+  const script = (start: string): string => `
     const killer = defineWorkflow({ name: "spinner", version: 1 }, async () => {
       process.kill(process.pid, "SIGKILL");
     });
@@ -286,24 +280,23 @@ slowTest(
     ${start}
     await runtime.getRun("kills").waitForCompletion();
   `;
-    const first = `
+  const first = `
     await runtime.startWorkflow(waiter, undefined, { workflowId: "waits" });
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });`;
-    expect((await new Life({}, script(first)).ended).signal).toBe("SIGKILL");
-    // Whoever starts the process again starts nothing else in it.
-    for (let life = 1; life < 4; life += 1) {
-      expect((await new Life({}, script("")).ended).signal).toBe("SIGKILL");
-    }
-    await using runtime = await open();
-    const run = runtime.getRun(mended, "kills");
-    await vi.waitUntil(async () => (await run.describe()).waitingFor === "blocked", PATIENT);
-    const other = runtime.getRun(waiter, "waits");
-    await other.signal("go", "unharmed");
-    expect(await other.waitForCompletion()).toBe("unharmed");
-    await run.retry();
-    expect(await run.waitForCompletion()).toBe("went on");
-  },
-);
+  expect((await new Life({}, script(first)).ended).signal).toBe("SIGKILL");
+  // Whoever starts the process again starts nothing else in it.
+  for (let life = 1; life < 4; life += 1) {
+    expect((await new Life({}, script("")).ended).signal).toBe("SIGKILL");
+  }
+  await using runtime = await open();
+  const run = runtime.getRun(mended, "kills");
+  await vi.waitUntil(async () => (await run.describe()).waitingFor === "blocked", PATIENT);
+  const other = runtime.getRun(waiter, "waits");
+  await other.signal("go", "unharmed");
+  expect(await other.waitForCompletion()).toBe("unharmed");
+  await run.retry();
+  expect(await run.waitForCompletion()).toBe("went on");
+});
 
 /** Watches turns of 20 ms. */
 function watchTurns(suspectsPath: string, logger: Logger = silentLogger): TurnWatch {

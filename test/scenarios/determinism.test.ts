@@ -3,9 +3,9 @@ import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { CLUSTER_MODES, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(CLUSTER_MODES)("$mode", (mode) => {
   scenario(
     mode,
     "scenario 114: now, random and uuid are the same on replay, and differ in another run",

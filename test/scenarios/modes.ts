@@ -7,10 +7,11 @@
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
 import { afterAll, expect, test } from "vitest";
+import { seeds } from "../cluster/seeds.ts";
 import { ClientRuntime } from "../support/client-runtime.ts";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
 import { stopServer } from "../support/postgres-nodes.ts";
-import { IS_FULL, IS_SLOW, testSeed } from "../support/suite.ts";
+import { IS_FULL, IS_SLOW } from "../support/suite.ts";
 import { EXCEPTIONS } from "./exceptions.ts";
 
 export type ModeName = "M1" | "M1 replay" | "M2" | "M3" | "M4" | "M5";
@@ -29,8 +30,7 @@ export interface Mode {
 }
 
 /** Each seed kills the leader at other moments. */
-const FULL_SEEDS = [...new Set([...Array.from({ length: 12 }, (_, at) => at + 2), testSeed()])];
-const KILL_SEEDS = IS_FULL ? FULL_SEEDS : IS_SLOW ? [2, 3, 4] : [1];
+const KILL_SEEDS = seeds(1, 12);
 const LATE_MS = 100;
 const FAILOVER_MS = 1500;
 
@@ -57,10 +57,15 @@ const POSTGRES: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 
   cluster: base.cluster && { ...base.cluster, log: "postgres" },
 }));
 
-/** The quick suite has the hardest mode of one node and of three, the slow one all others inside of a cluster, the full one all. */
-export const MODES: readonly Mode[] = IS_SLOW
-  ? [ONE_NODE, ...THREE_NODES, ...KILLED, ...(IS_FULL ? [...REMOTE, ...POSTGRES] : [])]
-  : [REPLAYED, ...KILLED];
+const INSIDE: readonly Mode[] = [REPLAYED, ONE_NODE, ...THREE_NODES, ...KILLED];
+
+/** The quick suite has the hardest mode of one node, the slow one also that of three, the full one all. */
+export const MODES: readonly Mode[] = IS_FULL
+  ? [...INSIDE, ...REMOTE, ...POSTGRES]
+  : [REPLAYED, ...(IS_SLOW ? [ONE_NODE, ...KILLED] : [])];
+
+/** For scenarios about compensations or the replay on followers, which the slow suite runs in M1 to M5. */
+export const CLUSTER_MODES: readonly Mode[] = IS_SLOW && !IS_FULL ? INSIDE : MODES;
 
 /** For scenarios about calls, which the slow suite runs through the client too. */
 export const CALL_MODES: readonly Mode[] =
@@ -148,7 +153,8 @@ export function scenariosAreWhole(): void {
     const titles = new Set(all.map(([, title]) => title));
     for (const title of titles) {
       const modes = all.filter(([, other]) => other === title).map(([mode]) => mode);
-      const others = modes.includes("client") ? CALL_MODES : MODES;
+      const inside = modes.includes("M2") ? CLUSTER_MODES : MODES;
+      const others = modes.includes("client") ? CALL_MODES : inside;
       const expected = modes.includes("postgres") ? withPostgres(others) : others;
       expect(modes, title).toEqual(expected.map(({ mode }) => mode));
     }

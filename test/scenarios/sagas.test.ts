@@ -8,7 +8,7 @@ import {
   type StepContext,
 } from "raftwork";
 import { describe, expect } from "vitest";
-import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { CLUSTER_MODES, errorOf, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
 /** A killed leader costs an attempt, so a limit of one attempt would also fail steps that threw nothing. */
 const NO_RANGE_ERRORS = { nonRetryableErrors: [RangeError] };
@@ -27,7 +27,7 @@ async function stepsOf(run: Parameters<typeof eventsOf>[0]): Promise<string[]> {
   return events.flatMap((event) => /^Checkpoint (?<key>.*)$/.exec(event)?.groups?.["key"] ?? []);
 }
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(CLUSTER_MODES)("$mode", (mode) => {
   scenario(
     mode,
     "scenario 69: in a race for the first success of waits and failing steps, a success wins and a failure does not",

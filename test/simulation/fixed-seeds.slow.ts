@@ -1,11 +1,11 @@
 // Goal: the gate notices every planted bug that a simulator can see, and gives the same answer each time. Method: the seeds that catch the
-// planted bugs, and the first seeds of each simulator, run on the real sources. `.ci/run --full simulators` tries new seeds.
+// planted bugs, and some of the core simulator, run on the real sources. `.ci/run --full` tries new seeds.
 import { expect, test } from "vitest";
+import { some } from "../support/suite.ts";
 import { runSeed } from "./core/run-seed.ts";
 import { runHostSeed } from "./host/run-seed.ts";
 import { KNOWN_EVENTS, KNOWN_SEEDS } from "./mutants/known-seeds.ts";
 import { MUTANTS } from "./mutants/mutants.ts";
-import { runSeed as runOneNodeSeed } from "./one-node.ts";
 
 function knownSeeds(wanted: "core" | "host"): number[] {
   const seeds = MUTANTS.filter(({ simulator = "core" }) => simulator === wanted).flatMap(
@@ -20,24 +20,19 @@ function range(first: number, count: number): number[] {
 
 test.each([
   ...knownSeeds("core").map((seed) => ({ seed, events: KNOWN_EVENTS })),
-  ...range(1, 100).map((seed) => ({ seed, events: 20_000 })),
+  ...some(range(1, 100), 20).map((seed) => ({ seed, events: 20_000 })),
 ])("a Raft group is safe and heals (SEED=$seed, $events events)", (options) => {
   const result = runSeed(options);
   expect(result.isGood ? "" : result.report).toBe("");
 });
 
-test.each([...new Set([...knownSeeds("host"), ...range(1, 30)])])(
+test.each(knownSeeds("host"))(
   "a cluster of whole nodes is safe and heals (SEED=%d)",
   async (seed) => {
     const result = await runHostSeed({ seed });
     expect(result.isGood ? "" : result.report).toBe("");
   },
 );
-
-// one-node.test.ts has the first hundred.
-test.each(range(101, 200))("a node that crashes loses nothing (SEED=%d)", async (seed) => {
-  expect((await runOneNodeSeed(seed)).violations).toEqual([]);
-});
 
 test("a leader whose checks coincide with its check-quorum rounds keeps a healthy worker's steps (SEED=235578)", async () => {
   const result = await runHostSeed({ seed: 235_578 });

@@ -1,7 +1,7 @@
 // Goal: whole nodes keep their guarantees under any faults. Method: the host simulator (host/simulation.ts); `npm run sim:host` runs many
 // more seeds.
 import { describe, expect, test } from "vitest";
-import { some } from "../support/suite.ts";
+import { IS_SLOW, slowTest, some } from "../support/suite.ts";
 import { FAULTS, planOf } from "./host/plan.ts";
 import { runHostSeed } from "./host/run-seed.ts";
 import { HOST_SCENARIOS } from "./host/scenarios/scenarios.ts";
@@ -16,7 +16,7 @@ const SEEDS = 8;
 const FOUND = [69, 82, 214, 483, 582, 9168, 20108];
 
 describe("clusters of whole nodes", () => {
-  test.each(some([...Array.from({ length: SEEDS }, (_, at) => at + 1), ...FOUND], 4))(
+  test.each(IS_SLOW ? [...Array.from({ length: SEEDS }, (_, at) => at + 1), ...FOUND] : [1])(
     "keep their guarantees (SEED=%d)",
     async (seed) => {
       const result = await runHostSeed({ seed });
@@ -29,7 +29,7 @@ describe("clusters of whole nodes", () => {
     expect(result.isGood ? "" : result.report).toBe("");
   });
 
-  test("a seed is deterministic", async () => {
+  slowTest("a seed is deterministic", async () => {
     const [one, other] = [await runHostSeed({ seed: 12 }), await runHostSeed({ seed: 12 })];
     expect(one).toMatchObject({ isGood: true });
     expect(other).toEqual(one);

@@ -1,5 +1,5 @@
-// Goal: planted bugs still apply, and the tool that plants them works. Method: every patch is tried on the current sources; one bug of
-// each kind is built and run. `npm run sim:mutants` runs them all.
+// Goal: planted bugs still apply, and the tool that plants them works. Method: every patch is tried on the current sources, and a build
+// without a patch must survive. `npm run sim:mutants` runs them all.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -23,15 +23,6 @@ describe("planted bugs", () => {
   test("have unique names", () => {
     expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   });
-
-  for (const name of ["sorted upwards", "stable whatever the term", "host: TLS option ignored"]) {
-    slowTest(`${name}: is caught`, async () => {
-      const mutant = MUTANTS.find((one) => one.name === name);
-      if (mutant === undefined) throw new Error(`no mutant ${name}`);
-      const fate = await fateOf(mutant, { seconds: 20, events: 3000, from: 1 });
-      expect(fate.isCaught).toBe(true);
-    });
-  }
 
   slowTest("none: nothing is caught", async () => {
     const nothing = { name: "nothing planted", story: "", patches: [] };

@@ -18,7 +18,6 @@ import {
   scanLevelLog,
 } from "../../src/storage/table/level-log.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { IS_SLOW } from "../support/suite.ts";
 import { readFiles, writeFiles } from "./damage.ts";
 import { bytesOf, seeds, temporaryDirectory } from "./support.ts";
 
@@ -276,8 +275,7 @@ describe("a real database", () => {
     const intact = readFileSync(path);
     await checkLevelTable(path, bytes);
     const unseen: number[] = [];
-    // The quick suite checks every fifth byte.
-    for (let at = 0; at < intact.length; at += IS_SLOW ? 1 : 5) {
+    for (let at = 0; at < intact.length; at += 1) {
       const damaged = Buffer.from(intact);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));
       writeFileSync(path, damaged);

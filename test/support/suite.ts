@@ -1,11 +1,9 @@
 /**
  * Sizes and seeds for the three ways to run tests:
  *
- * - `npm test`, the quick suite: a sample of each random or long test, with fixed seeds.
- * - `npm run test:slow`, which the gate runs: more cases and real processes, with fixed seeds.
- * - `npm run test:full`, which `.ci/run --full` runs: the long forms, with new seeds.
- *
- * A `*.test.ts` file that imports this module runs in all three (see vitest.config.ts).
+ * - `npm test`, the quick suite: the short tests, with fixed seeds.
+ * - `npm run test:slow`, which the gate runs: also the slow tests, with fixed seeds.
+ * - `npm run test:full`, which `.ci/run --full` runs: also the long forms, more seeds and new ones.
  */
 import { test } from "vitest";
 
@@ -22,9 +20,9 @@ export function testSeed(): number {
   return IS_FULL ? Date.now() % 1_000_000 : 1;
 }
 
-/** The whole list in the slow suite; `count` evenly spaced elements in the quick suite. */
+/** Returns `count` evenly spaced elements of a list of seeds or like cases; in the full suite, all. */
 export function some<T>(all: readonly T[], count: number): T[] {
-  const step = IS_SLOW ? 1 : Math.max(1, all.length / count);
+  const step = IS_FULL ? 1 : Math.max(1, all.length / count);
   return all.filter((_, at) => Math.floor(at / step) !== Math.floor((at - 1) / step));
 }
 

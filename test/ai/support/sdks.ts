@@ -3,7 +3,7 @@ import * as ai7 from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import * as ai6 from "ai-6";
 import { MockLanguageModelV3 } from "ai-6/test";
-import { some } from "../../support/suite.ts";
+import { IS_SLOW } from "../../support/suite.ts";
 
 export type Content = Readonly<Record<string, unknown>> & { readonly type: string };
 /** The arguments of a mock model call that the tests use. */
@@ -34,11 +34,10 @@ export const SDKS: readonly Sdk[] = [
   },
 ];
 
+const REPLAYS = IS_SLOW ? (["always", "onEviction"] as const) : (["always"] as const);
+
 /** Each SDK without replays, and with a replay after every event. The quick suite has the latter. */
-export const MODES = some(
-  SDKS.flatMap((sdk) => (["always", "onEviction"] as const).map((replay) => ({ ...sdk, replay }))),
-  SDKS.length,
-);
+export const MODES = SDKS.flatMap((sdk) => REPLAYS.map((replay) => ({ ...sdk, replay })));
 
 export const USAGE = {
   inputTokens: { total: 10, noCache: 10, cacheRead: 0, cacheWrite: 0 },

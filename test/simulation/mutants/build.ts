@@ -19,8 +19,6 @@ const OPTIONS: ts.CompilerOptions = {
   module: ts.ModuleKind.ESNext,
   verbatimModuleSyntax: true,
   rewriteRelativeImportExtensions: true,
-  inlineSourceMap: true,
-  inlineSources: true,
 };
 
 /** Which file to start from, and what to change on the way. */

@@ -86,10 +86,14 @@ async function playScenario(mutant: Mutant, scenario: string): Promise<Fate> {
 function run(script: string, args: readonly string[], timeout: number): Promise<Ended> {
   const options = { cwd: ROOT, timeout, maxBuffer: OUTPUT_BYTES_MAX } as const;
   return new Promise((resolve) => {
-    const all = ["--enable-source-maps", script, ...args];
-    const child = execFile(process.execPath, all, options, (_error, stdout, stderr) => {
-      resolve({ code: child.exitCode, stdout, stderr });
-    });
+    const child = execFile(
+      process.execPath,
+      [script, ...args],
+      options,
+      (_error, stdout, stderr) => {
+        resolve({ code: child.exitCode, stdout, stderr });
+      },
+    );
   });
 }
 

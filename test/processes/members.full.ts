@@ -2,19 +2,18 @@
 // that. Method: processes whose logs retain few entries, and runs that write many.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
 /** Entries that are kept for followers that are behind; so far behind is a node that was away. */
 const TRAILING_ENTRIES = 500;
-const AWAY_ENTRIES = IS_FULL ? 100_000 : 10_000;
+const AWAY_ENTRIES = 100_000;
 /** Ended runs that are kept: what a snapshot has. */
 const KEPT_RUNS = 200;
 /** Runs at a time, and checkpoints of each. */
 const LINES = 48;
-const CHECKPOINTS = IS_FULL ? 200 : 50;
+const CHECKPOINTS = 200;
 const TEST_MS = 600_000;
 
 /** Runs that only count, so many at a time, called for at the node that is set. */

@@ -14,7 +14,6 @@ import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
-import { IS_SLOW } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -174,9 +173,8 @@ test("F19: repeated requests, subscriptions and waits leak nothing", async () =>
       timers: at.scheduler.waiting,
       streams: at.network.openStreams,
       listeners: getEventListeners(abortSignal, "abort").length,
-      // Counting objects takes seconds.
-      ...(IS_SLOW ? { functions: queryObjects(RunExecutor, { format: "count" }) } : {}),
-      ...(IS_SLOW ? { signals: queryObjects(AbortSignal, { format: "count" }) } : {}),
+      functions: queryObjects(RunExecutor, { format: "count" }),
+      signals: queryObjects(AbortSignal, { format: "count" }),
     };
   };
   const before = await left(3);

@@ -3,12 +3,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
-import { IS_FULL, testSeed } from "../support/suite.ts";
+import { testSeed } from "../support/suite.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import type { PlainRun } from "./protocol.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
-const GRAPHS = IS_FULL ? 11 : 4;
+const GRAPHS = 11;
 /** Between two kills. */
 const STARTED_AT_ONCE = 2;
 const PARTS = 30;

@@ -1,7 +1,6 @@
 // Goal: an overload of twice and ten times the capacity does no harm: excess calls are refused at once with OverloadedError and have no
 // effect, the others are served, and memory stays bounded. Method: processes with a small in-flight limit, on one node and on three.
 import { expect, test } from "vitest";
-import { IS_FULL } from "../support/suite.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import type { CallersReport } from "./protocol.ts";
 
@@ -11,14 +10,14 @@ const INPUT_BYTES = 16 * 1024;
 /** Callers for whom there is room, in all. */
 const CALLERS = 6;
 /** Runs that each group of callers starts, in all. */
-const RUNS = IS_FULL ? 3000 : 300;
+const RUNS = 3000;
 /** More of a process's memory than with a tenth of the callers. */
 const MORE_BYTES_MAX = 250 * 1024 * 1024;
 const TEST_MS = 180_000;
 const ALONE = ["n1"];
 const THREE = ["n1", "n2", "n3"];
 
-const TIMES = IS_FULL ? [2, 10] : [10];
+const TIMES = [2, 10];
 
 test.each([ALONE, THREE].flatMap((nodeIds) => TIMES.map((times) => [times, nodeIds] as const)))(
   "with callers at %d times the capacity on %j, some are refused and all others are served",

@@ -4,7 +4,6 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
@@ -12,7 +11,7 @@ const NODE_IDS = ["n1", "n2", "n3", "n4", "n5"];
 /** One for each follower: a busy node may be given only one at a time, and none ends before all have begun. */
 const STEPS = 4;
 /** How long steps go on under the new leader. */
-const OUTLIVES_MS = IS_FULL ? 5000 : 2000;
+const OUTLIVES_MS = 5000;
 /** More than a second, also where a report waits for a processor. */
 const UNDER_WAY_MS = 2500;
 
@@ -36,52 +35,47 @@ const STRIKES: readonly Strike[] = [
     killed: ["leader"],
     cutOff: ["executor"],
   },
-];
-const MORE_STRIKES: readonly Strike[] = [
   { name: "a node that has some of them is killed", killed: ["executor"], cutOff: [] },
   { name: "both are killed", killed: ["leader", "executor"], cutOff: [] },
 ];
 
-test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
-  "long-running steps continue when $name",
-  async ({ killed, cutOff }) => {
-    await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
-    // Otherwise all steps may go to the first follower that is ready. This runs one step on each node.
-    await cluster.workersReady();
-    const leader = await cluster.leader();
-    const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
-    const begunAt: string[] = [];
-    const allBegun = cluster.marked((nodeId, _, name) => {
-      if (name.startsWith("began ")) begunAt.push(nodeId);
-      return begunAt.length === STEPS;
-    });
-    const latch = cluster.latch();
-    await cluster.node(client).insist("start", "away", "run", { count: STEPS, latch: latch.path });
-    await allBegun;
-    await delay(UNDER_WAY_MS);
-    const nodes: Nodes = { leader, executor: begunAt.find((nodeId) => nodeId !== client) ?? "" };
-    expect(nodes.executor, `the steps began on ${begunAt.join(", ")}`).not.toBe("");
-    for (const role of cutOff) cluster.cutOff(nodes[role]);
-    await Promise.all(killed.map((role) => cluster.kill(nodes[role])));
-    const gone = [...killed, ...cutOff].map((role) => nodes[role]);
-    await cluster.leader(NODE_IDS.filter((nodeId) => !gone.includes(nodeId)));
-    await delay(OUTLIVES_MS);
-    latch.open();
-    const result = (await cluster.node(client).insist("resultOf", "run")) as readonly string[];
-    cluster.switchboard.heal();
-    for (const role of killed) await cluster.start(nodes[role]);
-    await cluster.compare();
-    const runs = await cluster.node(client).insist("runs");
-    const { violations, starts } = judge({ outside: cluster.outside(), runs });
-    expect(violations).toEqual([]);
-    // Only those begin again that nobody could wait for.
-    const isLost = [...killed, ...cutOff].includes("executor");
-    const lost = isLost ? begunAt.filter((nodeId) => nodeId === nodes.executor).length : 0;
-    expect(starts).toBe(NODE_IDS.length + STEPS + lost);
-    const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
-    expect(kept.length > 0).toBe(!isLost);
-  },
-);
+test.each(STRIKES)("long-running steps continue when $name", async ({ killed, cutOff }) => {
+  await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
+  // Otherwise all steps may go to the first follower that is ready. This runs one step on each node.
+  await cluster.workersReady();
+  const leader = await cluster.leader();
+  const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
+  const begunAt: string[] = [];
+  const allBegun = cluster.marked((nodeId, _, name) => {
+    if (name.startsWith("began ")) begunAt.push(nodeId);
+    return begunAt.length === STEPS;
+  });
+  const latch = cluster.latch();
+  await cluster.node(client).insist("start", "away", "run", { count: STEPS, latch: latch.path });
+  await allBegun;
+  await delay(UNDER_WAY_MS);
+  const nodes: Nodes = { leader, executor: begunAt.find((nodeId) => nodeId !== client) ?? "" };
+  expect(nodes.executor, `the steps began on ${begunAt.join(", ")}`).not.toBe("");
+  for (const role of cutOff) cluster.cutOff(nodes[role]);
+  await Promise.all(killed.map((role) => cluster.kill(nodes[role])));
+  const gone = [...killed, ...cutOff].map((role) => nodes[role]);
+  await cluster.leader(NODE_IDS.filter((nodeId) => !gone.includes(nodeId)));
+  await delay(OUTLIVES_MS);
+  latch.open();
+  const result = (await cluster.node(client).insist("resultOf", "run")) as readonly string[];
+  cluster.switchboard.heal();
+  for (const role of killed) await cluster.start(nodes[role]);
+  await cluster.compare();
+  const runs = await cluster.node(client).insist("runs");
+  const { violations, starts } = judge({ outside: cluster.outside(), runs });
+  expect(violations).toEqual([]);
+  // Only those begin again that nobody could wait for.
+  const isLost = [...killed, ...cutOff].includes("executor");
+  const lost = isLost ? begunAt.filter((nodeId) => nodeId === nodes.executor).length : 0;
+  expect(starts).toBe(NODE_IDS.length + STEPS + lost);
+  const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
+  expect(kept.length > 0).toBe(!isLost);
+});
 
 /** What keeps the leader from leading, and gives back what undoes it. */
 type Absence = (cluster: ProcessCluster, leader: string) => () => void;
@@ -103,7 +97,7 @@ const ABSENCES: readonly [string, Absence][] = [
   ],
 ];
 
-test.each(IS_FULL ? ABSENCES : ABSENCES.slice(0, 1))(
+test.each(ABSENCES)(
   "long-running steps on a leader that %s continue there when another node leads",
   async (_, absence) => {
     await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });

@@ -4,12 +4,11 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
-const KILLS = IS_FULL ? 12 : 4;
-const EVERY_MS = IS_FULL ? 10_000 : 5000;
+const KILLS = 12;
+const EVERY_MS = 10_000;
 
 function timeOf(workflowId: string): number {
   return Date.parse(workflowId.replace("second/", ""));

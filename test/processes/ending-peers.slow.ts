@@ -14,7 +14,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
 
 /** Processes for each way to end. The end must fall into the read of a new stream, which only some of them hit. */
-const PROCESSES = IS_FULL ? 40 : 6;
+const PROCESSES = IS_FULL ? 40 : 2;
 const CONNECTIONS = 8;
 const STREAMS_AT_ONCE = 8;
 

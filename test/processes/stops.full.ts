@@ -3,14 +3,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
-import { IS_FULL, testSeed } from "../support/suite.ts";
+import { testSeed } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const SEED = testSeed();
 const NODE_IDS = ["n1", "n2", "n3"];
 /** Stops of each node, about two a second. */
-const STOPS = IS_FULL ? 125 : 35;
+const STOPS = 125;
 const RUNS_MIN = 6;
 const STOP_MS = { from: 50, to: 300 };
 const BETWEEN_MS = { from: 100, to: 500 };

@@ -4,10 +4,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { IS_FULL, testSeed } from "../support/suite.ts";
+import { testSeed } from "../support/suite.ts";
 import { runCrashes } from "./crash.ts";
 
-const KILLS = IS_FULL ? 60 : 20;
+const KILLS = 60;
 /** Half a second for each on an idle machine; two and more beside other suites on a disk with a bad day. */
 const TEST_MS = KILLS * 8000 + 60_000;
 

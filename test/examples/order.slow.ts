@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { slowTest } from "../support/suite.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 let directory = "";
@@ -88,36 +87,33 @@ test("the example ends with a receipt for each order", async () => {
   expect(statuses[14]).toBe("held: not approved");
 });
 
-slowTest(
-  "after each of three kills it resumes, charges no customer twice, and prints the same receipts",
-  async () => {
-    const committed = new Set<string>();
-    for (const more of [25, 22, 23]) {
-      const child = start({ SLOW: "0.2" });
-      const before = new Set(committed);
-      const killed = await ended(child, (output) => {
-        // A restarted process may report checkpoints again that its predecessor had reported but not yet applied on disk.
-        for (const checkpoint of checkpointsOf(output)) committed.add(checkpoint);
-        if (committed.size >= before.size + more) child.kill("SIGKILL");
-      });
-      expect(killed.signal).toBe("SIGKILL");
-      expect(receiptsOf(killed.output)).toEqual([]);
-      expect(killed.errors).toBe("");
-    }
+test("after each of three kills it resumes, charges no customer twice, and prints the same receipts", async () => {
+  const committed = new Set<string>();
+  for (const more of [25, 22, 23]) {
+    const child = start({ SLOW: "0.2" });
+    const before = new Set(committed);
+    const killed = await ended(child, (output) => {
+      // A restarted process may report checkpoints again that its predecessor had reported but not yet applied on disk.
+      for (const checkpoint of checkpointsOf(output)) committed.add(checkpoint);
+      if (committed.size >= before.size + more) child.kill("SIGKILL");
+    });
+    expect(killed.signal).toBe("SIGKILL");
+    expect(receiptsOf(killed.output)).toEqual([]);
+    expect(killed.errors).toBe("");
+  }
 
-    const last = await ended(start());
-    expect({ code: last.code, errors: last.errors }).toEqual({ code: 0, errors: "" });
-    expect(last.output).toContain("0 orders started, 20 found");
-    expect(receiptsOf(last.output).map((line) => line.slice(0, 4))).toEqual(orderIds);
-    expect(await chargedOrders()).toEqual(orderIds);
-    // Committed steps are not repeated; only checkpoints that were not yet applied on disk are reported again.
-    const again = checkpointsOf(last.output);
-    expect(new Set([...committed, ...again]).size).toBe(CHECKPOINTS);
-    expect(again.length).toBeLessThan(CHECKPOINTS);
+  const last = await ended(start());
+  expect({ code: last.code, errors: last.errors }).toEqual({ code: 0, errors: "" });
+  expect(last.output).toContain("0 orders started, 20 found");
+  expect(receiptsOf(last.output).map((line) => line.slice(0, 4))).toEqual(orderIds);
+  expect(await chargedOrders()).toEqual(orderIds);
+  // Committed steps are not repeated; only checkpoints that were not yet applied on disk are reported again.
+  const again = checkpointsOf(last.output);
+  expect(new Set([...committed, ...again]).size).toBe(CHECKPOINTS);
+  expect(again.length).toBeLessThan(CHECKPOINTS);
 
-    const more = await ended(start());
-    expect(more.code).toBe(0);
-    expect(checkpointsOf(more.output)).toEqual([]);
-    expect(receiptsOf(more.output)).toEqual(receiptsOf(last.output));
-  },
-);
+  const more = await ended(start());
+  expect(more.code).toBe(0);
+  expect(checkpointsOf(more.output)).toEqual([]);
+  expect(receiptsOf(more.output)).toEqual(receiptsOf(last.output));
+});
