@@ -1,41 +1,37 @@
 /**
- * Builds the dashboard from ui/ into lib/ui, from where the server serves it: scripts, one stylesheet, and the font with its licence.
- * The build fails above the size limit, because the page must load at once, even on a phone.
+ * Builds the dashboard from ui/ into lib/ui, from where the server serves it: scripts, one
+ * stylesheet, and the fonts with their licence. The build fails above the size limit, because the
+ * page must load at once, even on a phone.
  */
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { build } from "esbuild";
+import { build } from "rolldown";
 
 /** Limit for the scripts and the stylesheet of the first load together, in compressed bytes. */
 const PACKED_MAX = 45 * 1024;
 const FONTS = "node_modules/@fontsource-variable/atkinson-hyperlegible";
 
-/** Writes the page. */
+/** Writes the page, and returns the compressed size of its first load. */
 export async function page(root) {
   const to = join(root, "lib/ui");
-  rmSync(to, { recursive: true, force: true });
-  mkdirSync(to, { recursive: true });
-  const { metafile } = await build({
-    absWorkingDir: root,
-    entryPoints: { page: "ui/main.tsx", style: "ui/style/page.css" },
-    entryNames: "[name]",
-    outdir: to,
-    bundle: true,
-    minify: true,
-    format: "esm",
-    splitting: true,
-    chunkNames: "part-[name]-[hash]",
-    metafile: true,
-    target: "es2022",
-    jsx: "automatic",
-    jsxImportSource: "preact",
-    external: ["*.woff2"],
-    legalComments: "none",
-    charset: "utf8",
-    logLevel: "warning",
+  const { output } = await build({
+    cwd: root,
+    input: { page: "ui/main.tsx" },
+    platform: "browser",
+    transform: { target: "es2022" },
+    output: {
+      dir: to,
+      format: "esm",
+      minify: true,
+      comments: false,
+      chunkFileNames: "part-[name]-[hash].js",
+      // The modules of the first load share a file, which compresses better than several.
+      codeSplitting: { groups: [{ name: "first", tags: ["$initial"] }] },
+    },
   });
-  // The enclosing package declares CommonJS, which bundlers that scan the folder would otherwise assume.
+  writeFileSync(join(to, "style.css"), stylesheet(join(root, "ui/style")));
+  // The enclosing package declares CommonJS, which bundlers that scan the folder would assume.
   writeFileSync(join(to, "package.json"), `${JSON.stringify({ type: "module" })}\n`);
   for (const name of ["index.html", "icon.svg"])
     copyFileSync(join(root, "ui", name), join(to, name));
@@ -47,13 +43,12 @@ export async function page(root) {
     copyFileSync(join(root, `${FONTS}-${font}`, file), join(to, `${name}.woff2`));
   }
   copyFileSync(join(root, `${FONTS}-next`, "LICENSE"), join(to, "fonts-licence.txt"));
-  const first = new Set(["lib/ui/page.js", "lib/ui/style.css"]);
+  const first = new Set(["page.js", "style.css"]);
   for (const file of first) {
-    for (const { path, kind } of metafile.outputs[file].imports) {
-      if (kind === "import-statement") first.add(path);
-    }
+    const chunk = output.find(({ fileName }) => fileName === file);
+    for (const imported of chunk?.imports ?? []) first.add(imported);
   }
-  const sizes = [...first].map((file) => gzipSync(readFileSync(join(root, file))).length);
+  const sizes = [...first].map((file) => gzipSync(readFileSync(join(to, file))).length);
   const packed = sizes.reduce((sum, size) => sum + size, 0);
   if (packed > PACKED_MAX) {
     throw new Error(
@@ -61,4 +56,10 @@ export async function page(root) {
     );
   }
   return packed;
+}
+
+/** Joins the files that page.css imports, in their order. */
+function stylesheet(folder) {
+  const read = (name) => readFileSync(join(folder, name), "utf8");
+  return read("page.css").replaceAll(/^@import "(.+)";$/gm, (_line, name) => read(name));
 }
