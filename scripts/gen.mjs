@@ -1,55 +1,65 @@
-// Generates src/gen/raftwork.{js,d.ts} from proto/*.proto. Every build starts with it.
+/**
+ * Generates src/gen/raftwork.{js,d.ts} from proto/*.proto. Every build starts with it. Generating
+ * takes longer than the rest of the build, so it is skipped while its inputs are unchanged.
+ */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+
+const FLAGS =
+  "-t static-module -w esm --dts --force-number --no-create --no-verify --no-convert --no-delimited --no-typeurl --no-service";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const out = `${root}src/gen`;
-mkdirSync(out, { recursive: true });
-
 const protos = readdirSync(`${root}proto`)
   .filter((name) => name.endsWith(".proto"))
   .sort()
   .map((name) => `proto/${name}`);
-const flags =
-  "-t static-module -w esm --dts --force-number --no-create --no-verify --no-convert --no-delimited --no-typeurl --no-service";
-execFileSync(
-  process.execPath,
-  [
-    `${root}node_modules/protobufjs-cli/bin/pbjs`,
-    ...flags.split(" "),
-    "-p",
-    "proto",
-    "-o",
-    `${out}/raftwork.js`,
-    ...protos,
-  ],
-  { cwd: root, stdio: "inherit" },
-);
 
-// Process-wide roots would let two copies of the package, or two versions, overwrite each other's types.
-let js = readFileSync(`${out}/raftwork.js`, "utf8");
-replace(/^(?:export )?const \$root = .*$/m, "const $root = {};");
-// Unknown fields are discarded, so no process needs to parse the code that would keep them.
-replace(/^ +if \(message\.\$unknowns != null .*\n.*\n.*\n/gm, "");
-replace(/^ +if \(!reader\.discardUnknown\) \{\n.*\n.*\n +\}\n/gm, "");
-replace(/^ +let start = reader\.pos;\n/gm, "");
-// Absent 64-bit fields are the number 0, as their types say.
-replace(/\$util\.Long \? \$util\.Long\.fromBits\(0,0,\w+\) : 0/g, "0");
-writeFileSync(`${out}/raftwork.js`, js);
-
-function replace(pattern, text) {
-  if (js.search(pattern) === -1) {
-    throw new Error(`gen: ${pattern} was not found; protobufjs-cli has changed its output`);
-  }
-  js = js.replace(pattern, () => text);
+function generate() {
+  const pbjs = `${root}node_modules/protobufjs-cli/bin/pbjs`;
+  const args = [...FLAGS.split(" "), "-p", "proto", "-o", `${out}/raftwork.js`, ...protos];
+  execFileSync(process.execPath, [pbjs, ...args], { cwd: root, stdio: "inherit" });
+  editCode(`${out}/raftwork.js`);
+  editTypes(`${out}/raftwork.d.ts`);
 }
 
-// With --force-number no declaration uses Long, and the import would require users to install its types.
-const types = readFileSync(`${out}/raftwork.d.ts`, "utf8").replace(
-  /^import Long = require\("long"\);\n/m,
-  "",
-);
-if (/\bLong\b/.test(types))
-  throw new Error("gen: the declarations use Long although numbers were asked for");
-writeFileSync(`${out}/raftwork.d.ts`, types);
+function editCode(path) {
+  let code = readFileSync(path, "utf8");
+  const replace = (pattern, text) => {
+    if (code.search(pattern) === -1) {
+      throw new Error(`gen: ${pattern} was not found; protobufjs-cli has changed its output`);
+    }
+    code = code.replace(pattern, () => text);
+  };
+  // Process-wide roots would let two copies of the package overwrite each other's types.
+  replace(/^(?:export )?const \$root = .*$/m, "const $root = {};");
+  // Unknown fields are discarded, so no process needs to parse the code that would keep them.
+  replace(/^ +if \(message\.\$unknowns != null .*\n.*\n.*\n/gm, "");
+  replace(/^ +if \(!reader\.discardUnknown\) \{\n.*\n.*\n +\}\n/gm, "");
+  replace(/^ +let start = reader\.pos;\n/gm, "");
+  // Absent 64-bit fields are the number 0, as their types say.
+  replace(/\$util\.Long \? \$util\.Long\.fromBits\(0,0,\w+\) : 0/g, "0");
+  writeFileSync(path, code);
+}
+
+/** With --force-number no declaration uses Long, so its import is removed. */
+function editTypes(path) {
+  const types = readFileSync(path, "utf8").replace(/^import Long = require\("long"\);\n/m, "");
+  if (/\bLong\b/.test(types))
+    throw new Error("gen: the declarations use Long although numbers were asked for");
+  writeFileSync(path, types);
+}
+
+const hash = createHash("sha256");
+for (const input of [...protos, "scripts/gen.mjs", "node_modules/protobufjs-cli/package.json"])
+  hash.update(readFileSync(root + input));
+// The stamp is written last, so an interrupted run is repeated.
+const stamp = `${out}/inputs-${hash.digest("hex").slice(0, 16)}`;
+if (![stamp, `${out}/raftwork.js`, `${out}/raftwork.d.ts`].every((path) => existsSync(path))) {
+  rmSync(out, { recursive: true, force: true });
+  mkdirSync(out);
+  generate();
+  writeFileSync(stamp, "");
+}
