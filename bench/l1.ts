@@ -7,11 +7,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { LogEvent, ReplicatedLog } from "../dist/model/replicated-log.js";
-import { LogHost } from "../dist/replica/log-host.js";
-import { STORAGE_FORMAT_VERSION } from "../dist/storage/journal/records.js";
-import { LevelBackend } from "../dist/storage/level-backend.js";
-import { NodeStore } from "../dist/storage/node-store.js";
+import {
+  LevelBackend,
+  type LogEvent,
+  LogHost,
+  NodeStore,
+  type ReplicatedLog,
+  STORAGE_FORMAT_VERSION,
+} from "#internals";
 import { type Figure, percentile, Samples } from "./figures.ts";
 import { SyncedPut } from "./node.ts";
 

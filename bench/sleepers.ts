@@ -9,17 +9,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { defineWorkflow } from "../dist/index.js";
-import { HISTORY_LIMITS, RETENTION } from "../dist/model/limits.js";
-import { openInlineCore } from "../dist/runtime/inline-core.js";
-import type { NodeCore } from "../dist/runtime/node-core.js";
-import { RunClient } from "../dist/runtime/run-client.js";
-import { LevelBackend } from "../dist/storage/level-backend.js";
-import { secureIds } from "../dist/util/ids.js";
-import { silentLogger } from "../dist/util/logger.js";
-import { SeededRandom } from "../dist/util/random.js";
-import { systemScheduler } from "../dist/util/scheduler.js";
-import { Registry } from "../dist/workflow/execution/registry.js";
+import { defineWorkflow } from "raftwork";
+import {
+  HISTORY_LIMITS,
+  LevelBackend,
+  type NodeCore,
+  openInlineCore,
+  RETENTION,
+  Registry,
+  RunClient,
+  SeededRandom,
+  secureIds,
+  silentLogger,
+  systemScheduler,
+} from "#internals";
 import type { Figure } from "./figures.ts";
 import { expectSum } from "./programs.ts";
 

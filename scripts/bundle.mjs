@@ -1,10 +1,11 @@
 /**
- * Builds lib/, the shipped JavaScript. It has few files, because Node takes longer to find and open two hundred small files than to run
- * them. It is CommonJS, which loads everywhere (by `import` and `require`, in Jest, Bun and Deno) and never twice in one process.
- * Dependencies are not bundled: they are installed next to this package.
+ * Builds the shipped JavaScript. It has few files, because Node takes longer to find and open two
+ * hundred small files than to run them. It is CommonJS, which loads everywhere (by `import` and
+ * `require`, in Jest, Bun and Deno) and never twice in one process. Dependencies are not bundled:
+ * they are installed next to this package.
  */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
 import { rolldown } from "rolldown";
 
 /** One bundle per thread. Threads share no code, so each file contains only what its thread runs. */
@@ -19,6 +20,7 @@ const BUNDLES = [
       ai: "src/ai/index.ts",
       postgres: "src/postgres/index.ts",
       cli: "src/cli/main.ts",
+      internals: "src/internals.ts",
     },
     chunk: "raftwork",
   },
@@ -29,6 +31,10 @@ const BUNDLES = [
 const CALLS =
   /src\/(runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
 
+/** Files that are shipped as they are: a worker's script, and the only import() that stays one. */
+const COPIED = ["src/runtime/watch/turn-watch-worker.mjs", "src/util/import-module.cjs"];
+const IMPORT_MODULE = /\/import-module\.cjs$/;
+
 function installed(root) {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const names = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
@@ -38,7 +44,7 @@ function installed(root) {
 /** Writes the bundles. */
 export async function bundle(root) {
   const lib = join(root, "lib");
-  const external = installed(root);
+  const external = [...installed(root), IMPORT_MODULE];
   for (const { input, chunk } of BUNDLES) {
     const build = await rolldown({
       cwd: root,
@@ -46,7 +52,6 @@ export async function bundle(root) {
       external,
       platform: "node",
       transform: { target: "node20.19" },
-      plugins: [importsOfUsers],
     });
     await build.write({
       dir: lib,
@@ -54,6 +59,8 @@ export async function bundle(root) {
       strict: true,
       comments: false,
       minify: false,
+      // One character beyond Latin-1 would double the memory that the engine needs for a file.
+      charset: "ascii",
       entryFileNames: "[name].js",
       // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands, test tools, a
       // cluster or a transport. Lazily loaded code gets its own file.
@@ -70,83 +77,11 @@ export async function bundle(root) {
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
       // Packages are loaded by require(), because Jest has no import() in CommonJS.
       dynamicImportInCjs: false,
-      plugins: [importsOfUsers.back, late, directCalls, esModules, ascii, ownHelpers],
+      paths: (id) => (IMPORT_MODULE.test(id) ? "./import-module.cjs" : id),
     });
     await build.close();
   }
+  for (const file of COPIED) copyFileSync(join(root, file), join(lib, basename(file)));
   // Marks lib/ as CommonJS, whatever the enclosing package declares.
   writeFileSync(join(lib, "package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);
 }
-
-/** Preserves import() of modules that the user's program names: they may be ES modules, and are given as URLs. */
-const importsOfUsers = {
-  name: "imports of users",
-  transform: (code) => code.replaceAll(/\bimport\((?!["'])/g, "importOfUser("),
-  back: {
-    name: "imports of users, as they were",
-    renderChunk: (code) => code.replaceAll("importOfUser(", "import("),
-  },
-};
-
-/** Packages that many programs need late or never. Each is loaded on first use. */
-const LATE = ["pino", "superjson", "node:tls"];
-
-/** Replaces each use of the variable that holds such a package with a require(). */
-const late = {
-  name: "late packages",
-  renderChunk: (code) =>
-    LATE.reduce((result, name) => {
-      const variable = name.replace(":", "_");
-      const held = `let ${variable} = require("${name}");\n`;
-      if (!result.includes(held)) return result;
-      const uses = new RegExp(`(?<![\\w$.])${variable}\\.(?=\\w)`, "g");
-      return result.replace(held, "").replaceAll(uses, `(require("${name}")).`);
-    }, code),
-};
-
-/** Reads the exports of the shared file once. Each step uses many of them, and would otherwise call a getter every time. */
-const directCalls = {
-  name: "direct calls",
-  renderChunk: (code, { fileName }) => {
-    if (fileName !== "raftwork.js") return code;
-    const uses = /\brequire_calls\.([\w$]+)/g;
-    const names = new Set(Array.from(code.matchAll(uses), ([, name]) => name));
-    const bound = Array.from(names, (name) => `const calls_${name} = require_calls.${name};\n`);
-    return code
-      .replaceAll(uses, "calls_$1")
-      .replace(/^const require_calls = .*\n/m, (line) => line + bound.join(""));
-  },
-};
-
-/** Copies the bundler's few helper functions into the files that every program loads, which saves loading one more. */
-const ownHelpers = {
-  name: "own helpers",
-  generateBundle(_options, files) {
-    const helpers = "raftwork-rolldown-runtime.js";
-    if (files[helpers] === undefined) return;
-    const copy = `((exports) => {\n${files[helpers].code}\nreturn exports;\n})({})`;
-    for (const name of ["raftwork.js", "raftwork-calls.js"]) {
-      files[name].code = files[name].code.replace(`require("./${helpers}")`, () => copy);
-    }
-  },
-};
-
-/** Packages that are ES modules: require() returns the same exports as import, so they need no interop wrapper. */
-const esModules = {
-  name: "packages that are ES modules",
-  renderChunk: (code) =>
-    code.replaceAll(/^(\w+) = \w+\.__toESM\(\1, 1\);\n/gm, (line, held) =>
-      ES_MODULES.some((name) => code.includes(`let ${held} = require("${name}");`)) ? "" : line,
-    ),
-};
-const ES_MODULES = ["string-width", "@bomb.sh/tab/commander"];
-
-/** Escapes all non-ASCII characters: one character beyond Latin-1 would double the memory that the engine needs for the whole file. */
-const ascii = {
-  name: "ascii",
-  renderChunk: (code) =>
-    code.replaceAll(
-      /[^\t\n -~]/g,
-      (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
-    ),
-};

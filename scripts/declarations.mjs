@@ -1,12 +1,27 @@
 /**
- * Builds the shipped types from the declarations in dist/: one file per entry of the package, with only the declarations that are
- * reachable from it. Members marked `@internal` are omitted, along with everything that only they need.
+ * Builds the shipped types: one file per entry of the package, with only the declarations that are
+ * reachable from it. Members marked `@internal` are omitted, along with everything that only they
+ * need.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import ts from "typescript";
 
-/** One file of dist/, with its declarations, imports and exports. */
+/** Name, declaration file, and the packages whose types it may expose, of each entry. */
+const ENTRIES = [
+  ["index", "index.d.ts"],
+  ["testing", "testing/index.d.ts"],
+  ["config", "config/index.d.ts"],
+  ["server", "server/index.d.ts"],
+  ["client", "client/index.d.ts"],
+  ["ai", "ai/index.d.ts", ["ai"]],
+  ["postgres", "postgres/index.d.ts"],
+];
+
+/** One file that the compiler has emitted, with its declarations, imports and exports. */
 class DeclarationFile {
   /** Statements by the name that they declare. */
   declared = new Map();
@@ -225,14 +240,36 @@ function isReference(node) {
   return true;
 }
 
-/**
- * Writes the types of the entries, given as `[name, path in dist/, packages whose types they expose]`. Later entries import what the first
- * one exports.
- */
-export function declarations({ from, to, entries }) {
+/** Writes the types of the entries into lib/. */
+export async function declarations(root) {
+  const emitted = mkdtempSync(join(tmpdir(), "raftwork-types-"));
+  const tsc = join(root, "node_modules/typescript-native/bin/tsc");
+  const args = [
+    tsc,
+    "--noCheck",
+    "--noEmit",
+    "false",
+    "--emitDeclarationOnly",
+    "--outDir",
+    emitted,
+  ];
+  try {
+    await promisify(execFile)(process.execPath, args, { cwd: root }).catch(
+      ({ stdout, message }) => {
+        throw new Error(`${stdout}${message}`);
+      },
+    );
+    writeEntries({ from: emitted, to: join(root, "lib") });
+  } finally {
+    rmSync(emitted, { recursive: true, force: true });
+  }
+}
+
+/** Later entries import what the first one exports. */
+function writeEntries({ from, to }) {
   const files = new Map();
   let earlier = null;
-  for (const [name, path, packages = []] of entries) {
+  for (const [name, path, packages = []] of ENTRIES) {
     const entry = new Entry(join(from, path), { files, earlier, packages });
     // The tag names the entry in the API reference (`npm run docs`).
     const header = `/** @module ${name === "index" ? "raftwork" : `raftwork/${name}`} */\n\n`;

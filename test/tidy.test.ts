@@ -40,6 +40,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   client: 9,
   cli: 10,
   index: 11,
+  internals: 11,
 };
 /** Rooms of a folder, from the lowest to the highest; "" is the folder itself. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {

@@ -1,10 +1,11 @@
 /** Shell completion: commands and flags from commander, workflow ids and names from a node. */
 import { type RootCommand, script } from "@bomb.sh/tab";
-import tab from "@bomb.sh/tab/commander";
+import type Tab from "@bomb.sh/tab/commander";
 import type { Command } from "commander";
 import type { RunsAnswer, WorkflowsAnswer } from "../server/answers.ts";
 import { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { requireDefault } from "./require-default.ts";
 
 const SHELLS = ["bash", "zsh", "fish", "powershell"];
 /** Timeout of a request for completions, in ms. */
@@ -44,6 +45,7 @@ export function printCompletion(shell: string): void {
 
 /** Adds the command that shells call for each completion; `words` is the line typed so far. */
 export async function addCompletion(raftwork: Command, words: readonly string[]): Promise<void> {
+  const tab = requireDefault("@bomb.sh/tab/commander") as typeof Tab;
   const completion: RootCommand = tab(raftwork);
   const found = { id: await idsFor(words), workflow: await workflowsFor(words) };
   for (const command of completion.commands.values()) {

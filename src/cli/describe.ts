@@ -1,5 +1,4 @@
 /** `raftwork describe`: prints the status of a run, its timeline, its children and its variables. */
-import stringWidth from "string-width";
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
@@ -12,7 +11,7 @@ import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { styleOf } from "./list.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style } from "./screen.ts";
-import { cutText, oneLine, tableLines } from "./table.ts";
+import { cutText, oneLine, stringWidth, tableLines } from "./table.ts";
 
 /** Flags of `describe`. */
 export interface DescribeFlags extends ServerFlags, OutputFlags {

@@ -10,6 +10,7 @@ import { checkOptions } from "../runtime/options.ts";
 import { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { serve } from "../server/serve.ts";
 import type { ServeOptions } from "../server/serve-options.ts";
+import { importModule } from "../util/import-module.cjs";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { ConfigFlags } from "./main.ts";
@@ -49,8 +50,8 @@ async function load(module: string): Promise<Record<string, unknown>> {
   const isTypeScript = /\.[cm]?tsx?$/i.test(path);
   const tsx = isTypeScript ? tsxFor(path) : null;
   try {
-    if (tsx !== null) await import(pathToFileURL(tsx).href);
-    return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
+    if (tsx !== null) await importModule(pathToFileURL(tsx).href);
+    return (await importModule(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (error) {
     const { code = "", message, stack = String(error) } = Object(error) as NodeJS.ErrnoException;
     const isOfLoader = /^(ERR_)?(MODULE_NOT_FOUND|UNKNOWN_FILE_EXT|UNSUPPORTED_)/.test(code);

@@ -1,7 +1,11 @@
 /** Plain-text tables: columns separated by two spaces, without borders. */
-import stringWidth from "string-width";
+import type StringWidth from "string-width";
 import { asTerminalText } from "../util/terminal-text.ts";
+import { requireDefault } from "./require-default.ts";
 import type { Screen, Style } from "./screen.ts";
+
+/** Returns the number of terminal columns that a text takes. */
+export const stringWidth = requireDefault("string-width") as typeof StringWidth;
 
 /** A cell with its own style. */
 export interface StyledCell {

@@ -18,6 +18,7 @@ import {
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { yamlText } from "../util/file-text.ts";
+import { importModule } from "../util/import-module.cjs";
 import { plainName } from "../util/plain-name.ts";
 import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
 import { OPTION_KINDS, withoutDatabaseUrls } from "./option-kinds.ts";
@@ -54,7 +55,7 @@ export async function readConfigFile(path: string, options: FoundOptions): Promi
 }
 
 async function readModule(path: string, options: FoundOptions): Promise<void> {
-  const module = (await import(pathToFileURL(resolve(path)).href).catch((cause: unknown) =>
+  const module = (await importModule(pathToFileURL(resolve(path)).href).catch((cause: unknown) =>
     refuse(path, { expected: "a module that loads", found: String(cause), cause }),
   )) as { default?: unknown };
   const exported = typeof module.default === "function" ? await module.default() : module.default;

@@ -6,6 +6,7 @@
  */
 import type * as Pg from "pg";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
+import { importModule } from "../util/import-module.cjs";
 import { type Logger, silentLogger } from "../util/logger.ts";
 import { Connection, type ConnectionParts, SILENCE_MS } from "./connection.ts";
 import { codeOf, databaseError, isBrokenConnection, isConflict } from "./errors.ts";
@@ -57,9 +58,7 @@ export async function openDatabase(
   options: DatabaseOptions,
   logger: Logger = silentLogger,
 ): Promise<Database> {
-  // The name is a variable, so that bundlers do not look for a package that may be missing.
-  const name = "pg";
-  const { default: pg } = (await import(name).catch((cause: unknown) => {
+  const { default: pg } = (await importModule("pg").catch((cause: unknown) => {
     const expected = "used with the package pg: npm install pg";
     const found = "a failure to load it";
     throw new InvalidArgumentError({ field: "postgresLog", expected, found }, { cause });

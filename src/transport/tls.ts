@@ -5,12 +5,7 @@
  * files stay in use. There is no fallback to plaintext.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import {
-  createSecureContext,
-  getCiphers,
-  type PeerCertificate,
-  type SecureContextOptions,
-} from "node:tls";
+import type { PeerCertificate, SecureContextOptions } from "node:tls";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { fileText } from "../util/file-text.ts";
 import { readFile, stat } from "../util/files.ts";
@@ -124,7 +119,7 @@ function protocolOptions(options: TlsOptions): SecureContextOptions {
     refuse("ciphers", "a list of at least one cipher suite", formatValue(ciphers));
   }
   // OpenSSL skips unknown names silently.
-  const known = getCiphers();
+  const known = loadTls().getCiphers();
   const names = Array.from(ciphers, (name: unknown, at) => {
     if (typeof name === "string" && known.includes(name.toLowerCase())) return name.toUpperCase();
     return refuse(
@@ -188,7 +183,7 @@ export async function readTls(options: TlsOptions, nodeId: string): Promise<TlsM
     ...protocolOptions(options),
   };
   try {
-    createSecureContext(context);
+    loadTls().createSecureContext(context);
   } catch (cause) {
     const found = cause instanceof Error ? cause.message : String(cause);
     throw new InvalidArgumentError(
@@ -293,4 +288,9 @@ function formatValue(value: unknown): string {
 
 function refuse(name: string, expected: string, found: string): never {
   throw new InvalidArgumentError({ field: `tls.${name}`, expected, found });
+}
+
+/** Every node loads this file to check its options, but only those that use TLS need the module. */
+function loadTls(): typeof import("node:tls") {
+  return process.getBuiltinModule("node:tls");
 }

@@ -6,7 +6,7 @@
  * resolved. What its steps do outside is one line each in a file, written before the step returns.
  */
 import { openSync, writeSync } from "node:fs";
-import { WorkflowRuntime } from "../support/built.mjs";
+import { WorkflowRuntime } from "raftwork";
 import { defineRandomProgram, signalsOf } from "../support/random-program.mjs";
 
 /** @type {import("./plan.ts").LifePlan} */
@@ -40,7 +40,7 @@ const program = defineRandomProgram({
 /** A run that was being brought back when a kill came is not executed by the next process until somebody retries it. */
 const STUCK = "ERR_WORKFLOW_STUCK";
 
-/** Errors are wrong here, but for that one. @type {import("../../dist/index.js").Logger} */
+/** Errors are wrong here, but for that one. @type {import("raftwork").Logger} */
 const logger = {
   debug() {},
   info() {},

@@ -1,5 +1,5 @@
 // Goal: a node that is killed at any moment loses nothing that it acknowledged and repeats nothing that was committed. Method: see
-// crash.ts; `npm run crash` kills it many more times. It runs the built package in dist.
+// crash.ts; `npm run crash` kills it many more times. It runs the built package.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

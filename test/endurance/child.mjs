@@ -8,13 +8,15 @@ import { readdirSync, readlinkSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay, setImmediate as turn } from "node:timers/promises";
 import { Level } from "level";
-import { defineWorkflow } from "../../dist/index.js";
-import { openNodeParts } from "../../dist/runtime/node-parts.js";
-import { checkOptions } from "../../dist/runtime/options.js";
-import { openNode } from "../../dist/testing/custom-runtime.js";
-import { secureIds } from "../../dist/util/ids.js";
-import { SeededRandom } from "../../dist/util/random.js";
-import { systemScheduler } from "../../dist/util/scheduler.js";
+import { defineWorkflow } from "raftwork";
+import {
+  checkOptions,
+  openNode,
+  openNodeParts,
+  SeededRandom,
+  secureIds,
+  systemScheduler,
+} from "#internals";
 
 const STEPS = 10;
 const STEPS_SUM = 45;
@@ -40,7 +42,7 @@ function send(message) {
 function wrong(text) {
   send({ type: "wrong", text });
 }
-/** @type {import("../../dist/index.js").Logger} */
+/** @type {import("raftwork").Logger} */
 const logger = {
   debug() {},
   info() {},
@@ -70,7 +72,7 @@ const tenSteps = defineWorkflow({ name: "ten_steps", version: 1 }, async (ctx) =
  * As WorkflowRuntime.open does with `raftHost: "inline"`, so that there is one heap to be measured, and gives the store too, whose rows
  * are counted.
  *
- * @param {import("../../dist/index.js").RuntimeOptions} options
+ * @param {import("raftwork").RuntimeOptions} options
  */
 async function open(options) {
   const checked = checkOptions(

@@ -1,5 +1,5 @@
 // Goal: a long-running node's heap, handles and directory do not grow. Method: see endurance.ts; this test runs it for half a minute with
-// wide margins, and `npm run endurance` for an hour. It runs the built package in dist.
+// wide margins, and `npm run endurance` for an hour. It runs the built package.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -41,7 +41,7 @@ test("a run without an OpenTelemetry SDK does not load its API", async () => {
   expect(loaded).not.toContain("@opentelemetry/api");
 });
 
-test("the first run of a standalone node loads neither pino nor the code of clusters", async () => {
+test("a standalone node loads no code of clusters, and pino only to log a line", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-loaded-"));
   onTestFinished(() => rm(dataDir, { recursive: true }));
   const code = `
@@ -51,11 +51,17 @@ test("the first run of a standalone node loads neither pino nor the code of clus
       console.log(JSON.stringify(Object.keys(require.cache)));
       await runtime.close();
     });`;
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--eval", code]);
-  expect(stderr).toContain("new data directory");
+  const first = await promisify(execFile)(process.execPath, ["--eval", code]);
+  expect(first.stderr).toContain("new data directory");
+  const { stdout } = await promisify(execFile)(process.execPath, ["--eval", code]);
   const files = JSON.parse(stdout) as string[];
   const own = files.filter((file) => file.startsWith(lib.pathname)).map((file) => basename(file));
-  expect(own).toEqual(["index.js", "raftwork-calls.js", "raftwork.js"]);
+  expect(own).toEqual([
+    "index.js",
+    "raftwork-calls.js",
+    "raftwork-rolldown-runtime.js",
+    "raftwork.js",
+  ]);
   expect(files.filter((file) => file.includes("pino"))).toEqual([]);
 });
 

@@ -64,6 +64,8 @@ process.on("exit", () => {
 });
 `,
   });
+  // The first process logs that the data directory is new, which loads pino.
+  await project.run("node", "count.cjs");
   const [printed, loaded = "[]"] = (await project.run("node", "count.cjs")).split(/(?<=\n)/);
   expect(printed).toBe(PRINTED);
   const files = JSON.parse(loaded) as string[];

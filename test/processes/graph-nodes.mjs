@@ -2,7 +2,7 @@
 /** Graphs of both APIs for graph-nodes.slow.ts. */
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { defineGraph } from "../support/built.mjs";
+import { defineGraph } from "raftwork";
 import { warnings } from "./open.mjs";
 
 const now = () => Number(process.hrtime.bigint()) / 1e6;
@@ -10,7 +10,7 @@ const now = () => Number(process.hrtime.bigint()) / 1e6;
 /**
  * Registers the graphs, and returns the calls of the test.
  *
- * @param {import("../../dist/index.js").WorkflowRuntime} runtime
+ * @param {import("raftwork").WorkflowRuntime} runtime
  * @returns {import("./protocol.ts").GraphCalls}
  */
 export function addGraphs(runtime) {
@@ -33,7 +33,7 @@ export function addGraphs(runtime) {
     },
   };
   const bad = { run: () => Promise.reject(new Error("torn")), retry: { maximumAttempts: 1 } };
-  /** @type {import("../../dist/index.js").GraphOptions<object, { hold: string, ask: void, bad: void }>} */
+  /** @type {import("raftwork").GraphOptions<object, { hold: string, ask: void, bad: void }>} */
   const options = {
     name: "defined",
     version: 1,

@@ -25,7 +25,7 @@ export class Load {
 
   /**
    * @param {object} parts
-   * @param {import("../../dist/index.js").WorkflowRuntime} parts.runtime
+   * @param {import("raftwork").WorkflowRuntime} parts.runtime
    * @param {ReturnType<typeof import("../support/random-program.mjs").defineRandomProgram>} parts.program
    * @param {import("./outside.mjs").Outside} parts.outside
    * @param {string} parts.nodeId
@@ -103,7 +103,7 @@ export class Load {
  * Callers that each start a run, wait for its end and start the next one, until enough runs have started. Who is refused for load calls again, for another
  * run, after a moment.
  *
- * @param {import("../../dist/index.js").WorkflowRuntime} runtime
+ * @param {import("raftwork").WorkflowRuntime} runtime
  * @param {import("./protocol.ts").CallersPlan} plan
  * @returns {Promise<import("./protocol.ts").CallersReport>}
  */

@@ -29,11 +29,7 @@ export class NodeProcess {
     const raftHost = /[13579]$/.test(plan.life) ? "thread" : "inline";
     const child = fork(CHILD, [JSON.stringify(plan)], {
       execArgv: [],
-      env: {
-        ...process.env,
-        RAFTWORK_RAFT_HOST: raftHost,
-        RAFTWORK_TEST_INSIDE: plan.trailingEntries === null ? "0" : "1",
-      },
+      env: { ...process.env, RAFTWORK_RAFT_HOST: raftHost },
       stdio: ["ignore", "ignore", "pipe", "ipc"],
     });
     this.#child = child;

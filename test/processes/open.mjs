@@ -1,6 +1,14 @@
 // @ts-check
 /** Opens the runtime of a node process: as users do, or with a log that is trimmed soon. */
-import { WorkflowRuntime } from "../support/built.mjs";
+import { WorkflowRuntime } from "raftwork";
+import {
+  checkOptions,
+  openNode,
+  openNodeParts,
+  SeededRandom,
+  secureIds,
+  systemScheduler,
+} from "#internals";
 
 /** Bytes of an entry with several commands: as few as there can be, so that there are many entries. */
 const ENTRY_BYTES = 1024;
@@ -14,11 +22,11 @@ export const warnings = [];
  *
  * @param {import("./protocol.ts").NodePlan} plan
  * @param {object} surroundings
- * @param {readonly import("../../dist/index.js").AnyWorkflow[]} surroundings.workflows
+ * @param {readonly import("raftwork").AnyWorkflow[]} surroundings.workflows
  * @param {(text: string) => void} surroundings.wrong Told of every error that is logged.
  */
 export function openForTest(plan, { workflows, wrong }) {
-  /** @type {import("../../dist/index.js").Logger} */
+  /** @type {import("raftwork").Logger} */
   const logger = {
     debug() {},
     info() {},
@@ -34,7 +42,7 @@ export function openForTest(plan, { workflows, wrong }) {
     child: () => logger,
   };
   const { nodeId, dataDir, address, initialNodes, join, trailingEntries } = plan;
-  /** @type {import("../../dist/index.js").RuntimeOptions} */
+  /** @type {import("raftwork").RuntimeOptions} */
   const options = {
     nodeId,
     dataDir,
@@ -50,19 +58,13 @@ export function openForTest(plan, { workflows, wrong }) {
   return trailingEntries === null ? openAsUsersDo(options) : openTrimmed(options, trailingEntries);
 }
 
-/** @param {import("../../dist/index.js").RuntimeOptions} options */
+/** @param {import("raftwork").RuntimeOptions} options */
 async function openAsUsersDo(options) {
   return { runtime: await WorkflowRuntime.open(options), appliedIndex: () => 0 };
 }
 
-/** Reaches inside. @param {import("../../dist/index.js").RuntimeOptions} options @param {number} trailingEntries */
+/** Reaches inside. @param {import("raftwork").RuntimeOptions} options @param {number} trailingEntries */
 async function openTrimmed(options, trailingEntries) {
-  const { openNode } = await import("../../dist/testing/custom-runtime.js");
-  const { openNodeParts } = await import("../../dist/runtime/node-parts.js");
-  const { checkOptions } = await import("../../dist/runtime/options.js");
-  const { secureIds } = await import("../../dist/util/ids.js");
-  const { SeededRandom } = await import("../../dist/util/random.js");
-  const { systemScheduler } = await import("../../dist/util/scheduler.js");
   const checked = checkOptions({ ...options, payloadBytesMax: ENTRY_BYTES }, process.env);
   const parts = await openNodeParts(checked);
   const { runtime, core } = await openNode({

@@ -38,7 +38,7 @@ export class Outside {
   /**
    * A step's effect: a line, and a value that no other call of a step returns.
    *
-   * @param {Pick<import("../../dist/index.js").StepContext, "attempt" | "fencingToken">} step
+   * @param {Pick<import("raftwork").StepContext, "attempt" | "fencingToken">} step
    * @param {string} key
    * @param {string} workflowId
    */

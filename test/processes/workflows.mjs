@@ -2,7 +2,7 @@
 /** The workflows of a node process, in plain JavaScript on the built package. */
 import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { defineGraph, defineQueue, defineWorkflow, matchesError } from "../support/built.mjs";
+import { defineGraph, defineQueue, defineWorkflow, matchesError } from "raftwork";
 import { defineRandomProgram } from "../support/random-program.mjs";
 
 /** Longer than it takes to elect another leader. */
@@ -22,7 +22,7 @@ export function makeWorkflows({ outside, life, mark }) {
   /** @param {string} key @param {string} workflowId */
   const work =
     (key, workflowId, lastsMs = 0) =>
-    /** @param {import("../../dist/index.js").StepContext} step */
+    /** @param {import("raftwork").StepContext} step */
     async (step) => {
       const value = outside.perform(step, key, workflowId);
       mark(workflowId, `began ${key}`);
@@ -256,7 +256,7 @@ const fans = makeFans();
 function makeFans() {
   const now = () => Number(process.hrtime.bigint()) / 1e6;
   const queue = defineQueue({ name: "leaves", concurrency: 9 });
-  /** @type {import("../../dist/index.js").GraphOptions<{ sum: number, total?: number }, { split: void, part: number, leaf: number, add: void }>} */
+  /** @type {import("raftwork").GraphOptions<{ sum: number, total?: number }, { split: void, part: number, leaf: number, add: void }>} */
   const options = {
     name: "fans",
     version: 1,

@@ -3,17 +3,20 @@
  * the error if it cannot open the directory. The texts of all values start with "secret".
  */
 import { writeSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 const { build, dataDir, keyFile, killAt, prefix } = JSON.parse(process.argv[2]);
-const load = (path) => import(pathToFileURL(join(build, "dist", path)).href);
-const { defineWorkflow, WorkflowRuntime } = await load("index.js");
+const load = createRequire(join(build, "package.json"));
+const { defineWorkflow, WorkflowRuntime } = await import(
+  pathToFileURL(load.resolve("raftwork")).href
+);
 const die = () => process.kill(process.pid, "SIGKILL");
 
 /** Kills the process after a method has been called `count` times. */
-async function dieAfter(path, name, method, count) {
-  const { prototype } = (await load(path))[name];
+function dieAfter(className, method, count) {
+  const { prototype } = load("#internals")[className];
   const original = prototype[method];
   let calls = 0;
   prototype[method] = function (...args) {
@@ -24,10 +27,8 @@ async function dieAfter(path, name, method, count) {
   };
 }
 
-const journal = ["storage/journal/disk.js", "JournalOnDisk"];
-if (killAt === "start") await dieAfter(...journal, "setRecycling", 1);
-if (killAt === "rows")
-  await dieAfter("storage/encryption/data-cipher.js", "DataCipher", "isOutdated", 600);
+if (killAt === "start") dieAfter("JournalOnDisk", "setRecycling", 1);
+if (killAt === "rows") dieAfter("DataCipher", "isOutdated", 600);
 if (killAt === "tables") {
   const { Level } = await import("level");
   const { compactRange } = Level.prototype;
@@ -39,7 +40,7 @@ if (killAt === "tables") {
     return compaction.then(die);
   };
 }
-if (killAt === "journal") await dieAfter(...journal, "remove", 1);
+if (killAt === "journal") dieAfter("JournalOnDisk", "remove", 1);
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, input) => {
   const result = await ctx.step("work", async ({ stream, heartbeat }) => {

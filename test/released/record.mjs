@@ -22,8 +22,11 @@ if (!RELEASES.includes(commit))
   throw new Error(`expected one of ${RELEASES.join(", ")}, got ${commit}`);
 const builder = fileURLToPath(new URL("../../scripts/released.mjs", import.meta.url));
 const build = execFileSync(process.execPath, [builder, commit], { encoding: "utf8" }).trim();
-const load = (path) => import(pathToFileURL(join(build, "dist", path)).href);
-const { Machine } = await load("machine/machine.js");
+// Releases through eb20337d have their internals in dist/, with one module per source file.
+const hasDist = fs.existsSync(join(build, "dist"));
+const load = (inDist, inLib) =>
+  import(pathToFileURL(join(build, hasDist ? `dist/${inDist}` : `lib/${inLib}`)).href);
+const { Machine } = await load("machine/machine.js", "internals.js");
 
 await (phase === undefined ? record() : runNode());
 
@@ -78,8 +81,9 @@ async function runNode() {
     log.push([entry.index, Buffer.from(entry.bytes).toString("base64")]);
     return apply.call(this, entry);
   };
-  const raftwork = await load("index.js");
-  const { durable } = fs.existsSync(join(build, "dist/ai")) ? await load("ai/index.js") : {};
+  const raftwork = await load("index.js", "index.js");
+  const hasAgents = !hasDist || fs.existsSync(join(build, "dist/ai"));
+  const { durable } = hasAgents ? await load("ai/index.js", "ai.js") : {};
   const scenario = await loadScenario(commit, { raftwork, durable });
   const runtime = await raftwork.WorkflowRuntime.open({
     dataDir: join(scratch, "data"),

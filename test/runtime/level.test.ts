@@ -32,7 +32,7 @@ const sum: WorkflowDefinition<readonly number[], number> = defineWorkflow(
 /** Runs a script with the data directory in its own process. It uses the built package, which starts faster. */
 function child(script: string): ChildProcess {
   const source = `
-    import { WorkflowRuntime, defineWorkflow } from "./dist/index.js";
+    import { WorkflowRuntime, defineWorkflow } from "raftwork";
     const options = { dataDir: ${JSON.stringify(dataDir)} };
     ${script}`;
   return spawn(process.execPath, ["--input-type=module", "--eval", source], {

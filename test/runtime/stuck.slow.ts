@@ -40,7 +40,7 @@ class Life {
 
   constructor(options: RuntimeOptions, script: string) {
     const source = `
-      import { defineWorkflow, WorkflowRuntime } from "./dist/index.js";
+      import { defineWorkflow, WorkflowRuntime } from "raftwork";
       const options = ${JSON.stringify({ dataDir, ...options })};
       ${script}`;
     const args = ["--input-type=module", "--eval", source];

@@ -4,7 +4,7 @@
  * operations, so that every process computes the same ones, even one that started later: `r<life>-<count>-<seed>-<length>`.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { defineWorkflow } from "./built.mjs";
+import { defineWorkflow } from "raftwork";
 
 /**
  * Where a program leaves its traces.
@@ -12,7 +12,7 @@ import { defineWorkflow } from "./built.mjs";
  * @typedef {object} ProgramOutside
  * @property {(workflowId: string, key: string, value: unknown) => void} seen The function was given the outcome of an operation:
  *   it is acknowledged. `signal` stands for all signals; null for what has no value.
- * @property {(step: import("../../dist/index.js").StepContext, key: string, workflowId: string) => string} perform A step's effect:
+ * @property {(step: import("raftwork").StepContext, key: string, workflowId: string) => string} perform A step's effect:
  *   returns a value that no other call of a step returns.
  */
 

@@ -247,7 +247,7 @@ test("a worker's run queue sample is the mean of its own and the main thread's w
     import { readFileSync } from "node:fs";
     import { cpus } from "node:os";
     import { isMainThread, parentPort, Worker } from "node:worker_threads";
-    import { openRunQueue } from ${JSON.stringify(new URL("../../dist/util/contention.js", import.meta.url).href)};
+    import { openRunQueue } from ${JSON.stringify(new URL("../../lib/internals.js", import.meta.url).href)};
     const waited = (path) => Number(readFileSync(path, "utf8").split(" ")[1]) / 1e6;
     if (isMainThread) {
       // On an idle machine the main thread may never have waited, so it competes with a thread for each processor until it has.

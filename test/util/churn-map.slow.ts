@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 describe("a removed entry", () => {
   // In a process of its own, whose flags are known, with the built package. There were 64 values at most at a time.
   const program = `
-    import { ChurnMap } from ${JSON.stringify(new URL("../../dist/util/churn-map.js", import.meta.url).href)};
+    import { ChurnMap } from ${JSON.stringify(new URL("../../lib/internals.js", import.meta.url).href)};
     const ENTRIES = 3000;
     const held = new ChurnMap();
     held.set(-1, null);

@@ -10,6 +10,7 @@
 import { readFile } from "node:fs/promises";
 import type { IncomingMessage, RequestOptions } from "node:http";
 import { InvalidArgumentError } from "../../errors/index.ts";
+import { importModule } from "../../util/import-module.cjs";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type * as Schemas from "./endpoint-slice.ts";
@@ -275,10 +276,9 @@ async function ownNamespace(): Promise<string> {
 }
 
 async function loadClient(): Promise<ClientLibrary> {
-  // The name is a variable, so that neither bundlers nor type checkers look for a package that may be missing.
   const name = "@kubernetes/client-node";
   try {
-    return (await import(name)) as ClientLibrary;
+    return (await importModule(name)) as ClientLibrary;
   } catch (cause) {
     const expected = `used with the package ${name}: npm install ${name}@1`;
     const found = "a failure to load it";

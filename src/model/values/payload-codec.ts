@@ -10,7 +10,7 @@
  * Caveats: an object that occurs twice in a value is decoded as two objects. An object without a prototype gets Object's. RegExp.lastIndex
  * is not preserved.
  */
-import { SuperJSON, type SuperJSONResult } from "superjson";
+import type { SuperJSON, SuperJSONResult } from "superjson";
 import {
   MalformedBytesError,
   PackageIncompleteError,
@@ -18,6 +18,7 @@ import {
 } from "../../errors/index.ts";
 import { BRIEF, utf8Length } from "../../util/slab.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
+import { loadSuperjson } from "./load-superjson.cjs";
 import { bytesOfText, exactCopy, isErrorParts, WrittenBytes } from "./payload-copy.ts";
 import { NOT_PLAIN, type PayloadOptions, plainCopy } from "./payload-walk.ts";
 
@@ -204,8 +205,8 @@ function richTextOf(value: unknown): string {
 let instance: SuperJSON | null = null;
 
 /**
- * Returns a private superjson instance, so that types that users register with theirs never reach the log. The published package loads
- * superjson here, on first use.
+ * Returns a private superjson instance, so that types that users register with theirs never reach
+ * the log.
  * @throws {PackageIncompleteError} if it fails to load, as under Jest.
  */
 function richJson(): SuperJSON {
@@ -239,6 +240,7 @@ function newRichJson(): SuperJSON {
 
 function newInstance(): SuperJSON {
   try {
+    const { SuperJSON } = loadSuperjson();
     return new SuperJSON();
   } catch (cause) {
     throw new PackageIncompleteError({ missing: "superjson", cause });

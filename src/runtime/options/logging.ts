@@ -4,14 +4,14 @@
  */
 
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
-import { hostname } from "node:os";
 import { setTimeout } from "node:timers";
 import { isatty } from "node:tty";
-import { type DestinationStream, pino } from "pino";
+import type { DestinationStream, LogFn, Logger as PinoLogger } from "pino";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import { asTerminalText } from "../../util/terminal-text.ts";
 import { catchRejection } from "../../util/thenable.ts";
+import { loadPino } from "./load-pino.cjs";
 
 /** Minimum level of the lines that are logged. */
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
@@ -28,11 +28,10 @@ export function defaultLogger(
   format: LogFormat,
   destination?: DestinationStream,
 ): Logger {
-  const output = { level, format, destination };
-  return new LazyLogger(level, () => pinoLogger(output), output);
+  return new LazyLogger(level, () => pinoLogger({ level, format, destination }));
 }
 
-/** The numbers of the levels in JSON lines, as in pino. */
+/** The order of the levels. */
 const LEVELS = { debug: 20, info: 30, warn: 40, error: 50, silent: Infinity };
 
 type LineLevel = Exclude<LogLevel, "silent">;
@@ -43,18 +42,15 @@ interface Output {
   readonly destination: DestinationStream | undefined;
 }
 
-/** Creates its logger for the first line that needs it. The built package loads pino only then, which takes 10 ms. */
+/** Creates its logger for the first line that is written, because loading pino takes 10 ms. */
 class LazyLogger implements Logger {
   readonly level: LogLevel;
   readonly #create: () => Logger;
-  /** Null for a child, which leaves all lines to pino. */
-  readonly #output: Output | null;
   #instance: Logger | null = null;
 
-  constructor(level: LogLevel, create: () => Logger, output: Output | null) {
+  constructor(level: LogLevel, create: () => Logger) {
     this.level = level;
     this.#create = create;
-    this.#output = output;
   }
 
   debug(fields: object, message: string): void {
@@ -74,12 +70,11 @@ class LazyLogger implements Logger {
   }
 
   child(fields: object): Logger {
-    return new LazyLogger(this.level, () => this.#logger().child(fields), null);
+    return new LazyLogger(this.level, () => this.#logger().child(fields));
   }
 
   #write(level: LineLevel, fields: object, message: string): void {
     if (LEVELS[level] < LEVELS[this.level]) return;
-    if (this.#output !== null && writePlain(this.#output, level, fields, message)) return;
     this.#logger()[level](fields, message);
   }
 
@@ -89,46 +84,17 @@ class LazyLogger implements Logger {
   }
 }
 
-/**
- * Writes a line whose fields are all strings, such as the warning about a new data directory, exactly as pino would. Returns false for any
- * other line.
- */
-function writePlain(output: Output, level: LineLevel, fields: object, message: string): boolean {
-  try {
-    const isPlain = fields?.constructor === Object;
-    if (!isPlain || [message, ...Object.values(fields)].some((one) => typeof one !== "string")) {
-      return false;
-    }
-    if (output.format === "text") {
-      writeLine(output, textLine(level, message, { ...fields }));
-      return true;
-    }
-    const head = { level: LEVELS[level], time: Date.now(), pid: process.pid, hostname: hostname() };
-    const pairs = [head, { name: "raftwork" }, fields, { msg: message }].flatMap(Object.entries);
-    const json = pairs.map(([key, value]) => `${JSON.stringify(key)}:${JSON.stringify(value)}`);
-    writeLine(output, `{${json.join(",")}}\n`);
-  } catch (error) {
-    warnOfLoggerError(error);
-  }
-  return true;
-}
-
-function writeLine({ format, destination }: Output, line: string): void {
-  if (destination === undefined) standardError().lines.write(line, format === "text");
-  else destination.write(line);
-}
-
 /** Keys that cannot collide with the user's fields, as `level` and `msg` would. */
 const LEVEL_KEY = "raftwork.level";
 const MESSAGE_KEY = "raftwork.message";
 
-function pinoLogger(output: Output): Logger {
-  const { level, format, destination } = output;
+function pinoLogger({ level, format, destination }: Output): Logger {
+  const { pino } = loadPino();
   const options = {
     level,
     serializers: { err: written },
     hooks: {
-      logMethod(this: pino.Logger, args: Parameters<pino.LogFn>, write: pino.LogFn): void {
+      logMethod(this: PinoLogger, args: Parameters<LogFn>, write: LogFn): void {
         try {
           write.apply(this, args);
         } catch (error) {
@@ -145,7 +111,9 @@ function pinoLogger(output: Output): Logger {
     const entry = JSON.parse(json) as Record<string, unknown>;
     const { [LEVEL_KEY]: label, [MESSAGE_KEY]: message = "", ...fields } = entry;
     const text = typeof message === "string" ? message : JSON.stringify(message);
-    writeLine(output, textLine(label as string, text, fields));
+    const line = textLine(label as string, text, fields);
+    if (destination === undefined) standardError().lines.write(line, true);
+    else destination.write(line);
   };
   const formatters = { level: (label: string) => ({ [LEVEL_KEY]: label }) };
   const bare = { base: null, timestamp: false, messageKey: MESSAGE_KEY, formatters };
@@ -154,6 +122,7 @@ function pinoLogger(output: Output): Logger {
 
 /** Serializes an error. pino's serializer throws for a frozen error, which it tries to mark, and for getters that throw. */
 function written(error: unknown): unknown {
+  const { pino } = loadPino();
   try {
     return pino.stdSerializers.err(error as Error);
   } catch {

@@ -49,20 +49,6 @@ test("a line has level, message and all fields, also those named like pino's own
   );
 });
 
-test.each(["json", "text"] as const)("a %s line of strings is the same without pino", (format) => {
-  const lines: string[] = [];
-  const logger = defaultLogger("warn", format, { write: (line) => lines.push(line) });
-  // A child always uses pino.
-  for (const one of [logger, logger.child({})]) {
-    one.info({ below: "the level" }, "omitted");
-    one.warn({ dataDir: 'C:\\a "b"\n\u00e9', level: "gold", msg: "", err: "no" }, "100 %s\t");
-    one.error({}, "");
-  }
-  const timeless = lines.map((line) => line.replace(/^[\d:.]+ |"time":\d+/, ""));
-  expect(timeless).toHaveLength(4);
-  expect(timeless.slice(0, 2)).toEqual(timeless.slice(2));
-});
-
 test("an error has its fields in the line, and its stack and cause below", () => {
   const err = Object.assign(new Error("outer", { cause: new Error("inner") }), { code: "E_X" });
   const [first, ...below] = written((logger) => logger.warn({ err }, "failed"))

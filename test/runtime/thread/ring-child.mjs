@@ -1,11 +1,7 @@
 // Two threads of the built package that echo each other over ports with rings. Message sizes and counts are random, and so is whether each
 // loop polls or sleeps (the seed is the argument). The first thread reports what came back.
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-
-const dist = new URL("../../../dist/", import.meta.url);
-const { RingPort, ThreadRing } = await import(new URL("runtime/thread/ring.js", dist).href);
-const { systemScheduler } = await import(new URL("util/scheduler.js", dist).href);
-const { SeededRandom } = await import(new URL("util/random.js", dist).href);
+import { RingPort, SeededRandom, systemScheduler, ThreadRing } from "#internals";
 
 const MESSAGES = 10_000;
 const SIZES = [0, 8, 200, 3000, 20_000, 40_000];

@@ -23,7 +23,7 @@ describe("a call site", () => {
   });
 
   test("skips our own frames even if a source map renames our files", () => {
-    // The frames of dist/workflow/ as --enable-source-maps and tsx rewrite them.
+    // Our own frames as --enable-source-maps and tsx rewrite them.
     Error.prepareStackTrace = (_error, frames) => {
       const lines = frames.map((frame) => {
         const file = frame

@@ -1,0 +1,2 @@
+// CommonJS, because only require() loads synchronously on first use and is followed by bundlers.
+exports.loadSuperjson = () => require("superjson");
