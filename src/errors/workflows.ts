@@ -51,8 +51,8 @@ export class StepFailedError extends RaftworkError {
     attempts,
     cause,
   }: { stepName: string; attempts: number; cause: unknown }) {
-    const why = textOf(cause);
-    super(`Step ${JSON.stringify(stepName)} failed after ${attempts} attempts${why}`, { cause });
+    const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
+    super(`Step ${JSON.stringify(stepName)} failed after ${count}${textOf(cause)}`, { cause });
     this.stepName = stepName;
     this.attempts = attempts;
   }

@@ -132,7 +132,7 @@ export function withoutMessages(field: string, value: unknown): unknown {
   if (/^(rootCause|lastError|blockedBy|message)$/.test(field)) return HIDDEN_MESSAGE;
   // The reason of a run that a step has paused ends with the step's error.
   const isOfPause = field === "pauseReason" || field === "standing";
-  return isOfPause ? value.replace(/(" failed after \d+ attempts): .*/s, "$1") : value;
+  return isOfPause ? value.replace(/(" failed after \d+ attempts?): .*/s, "$1") : value;
 }
 
 /** Returns the exact form of a payload, with its notes; undefined for the payload of undefined. */

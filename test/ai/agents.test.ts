@@ -301,7 +301,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const error = await errorOf(runtime.runWorkflow(workflow));
     server.close();
-    expect(error.message).toMatch(/failed after 1 attempts.*127\.0\.0\.1.* not allowed/);
+    expect(error.message).toMatch(/failed after 1 attempt.*127\.0\.0\.1.* not allowed/);
     expect([requests, model.doGenerateCalls.length]).toEqual([0, 0]);
   });
 

@@ -106,7 +106,7 @@ describe.each(SDKS)("$name", (sdk) => {
   test.each([
     {
       saveFile: async () => "/files/1.png",
-      message: "after 1 attempts: Expected the result of saveFile to be an absolute URL",
+      message: "after 1 attempt: Expected the result of saveFile to be an absolute URL",
     },
     { saveFile: "s3" as never, message: "Expected saveFile to be a function" },
   ])("$message", async ({ saveFile, message }) => {

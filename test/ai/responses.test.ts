@@ -101,7 +101,7 @@ describe.each(SDKS)("$name", ({ ai, mock }) => {
       { type: "error", error: { message: "no credit", isRetryable: false } },
     ]);
     expect((await errorOf(generate(model, STREAM))).message).toContain(
-      "after 1 attempts: no credit",
+      "after 1 attempt: no credit",
     );
   });
 
@@ -113,7 +113,8 @@ describe.each(SDKS)("$name", ({ ai, mock }) => {
     { error: new ai.TypeValidationError({ value: {}, cause: "wrong option" }), attempts: 1 },
   ])("a call that throws $error.name has $attempts attempts", async ({ error, attempts }) => {
     const model = mock(() => Promise.reject(error));
-    expect((await errorOf(generate(model, {}))).message).toContain(`after ${attempts} attempts`);
+    const count = attempts === 1 ? "1 attempt" : `${attempts} attempts`;
+    expect((await errorOf(generate(model, {}))).message).toContain(`after ${count}:`);
   });
 
   const lost = () =>

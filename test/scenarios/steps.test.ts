@@ -506,9 +506,9 @@ describe.each(withPostgres(MODES))("$mode", (mode) => {
       });
       await using runtime = await openIn(mode, [workflow]);
       // One more if the leader was killed during the first attempt.
-      const tries = mode.name === "M4" ? "[12]" : "1";
+      const tries = mode.name === "M4" ? "(1 attempt|2 attempts)" : "1 attempt";
       const failure = (name: string): unknown =>
-        expect.stringMatching(`^Step "${name}" failed after ${tries} attempts: ${name}$`);
+        expect.stringMatching(`^Step "${name}" failed after ${tries}: ${name}$`);
       expect(await runtime.runWorkflow(workflow)).toEqual({
         settled: ["fulfilled", "rejected"],
         any: "b",

@@ -79,7 +79,7 @@ test("the fields, names and codes of errors stay, and so do the server's own mes
   const { runs } = (await send(hiding, "GET /runs?prefix=paused")).body as unknown as RunsAnswer;
   expect(runs[0]).toMatchObject({
     rootCause: "The message is hidden",
-    standing: 'Paused: step "use" failed after 1 attempts',
+    standing: 'Paused: step "use" failed after 1 attempt',
   });
   expect((await send(hiding, "GET /runs/failed/result")).body["error"]).toEqual({
     name: "StepFailedError",

@@ -61,7 +61,7 @@ describe("the outcome of a step", () => {
       () => {
         throw revoked();
       },
-      "failed after 1 attempts",
+      "failed after 1 attempt",
     ],
     ["rejects with a revoked proxy", () => Promise.reject(revoked()), "failed after 1"],
     [

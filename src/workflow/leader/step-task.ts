@@ -647,7 +647,8 @@ function pauseRunOf(
   // Every leader derives the same request id, so the run is paused once for this attempt.
   const hash = createHash("sha256").update(runId).update(`${key} ${attempt}`).digest();
   const requestId = new Uint8Array(hash.subarray(0, ID_BYTES));
-  const reason = `step ${JSON.stringify(name)} failed after ${attempt} attempts: ${error}`;
+  const count = attempt === 1 ? "1 attempt" : `${attempt} attempts`;
+  const reason = `step ${JSON.stringify(name)} failed after ${count}: ${error}`;
   const call = { workflowId, runNumber: slot.run.runNumber, requestId, reason, stepKey: key };
   host.propose({ type: "Pause", ...call }, task, {
     proposalSettled: (outcome) => {
