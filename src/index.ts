@@ -60,6 +60,7 @@ export type {
   JsonObject,
   LookCounts,
   LookReason,
+  Metadata,
   OriginOfFork,
   OverlapPolicy,
   PageOptions,
@@ -106,6 +107,8 @@ export type {
   NextNode,
   NextNodeOptions,
 } from "./api/graph.ts";
+/** Interceptors. */
+export type { Interceptor } from "./api/interceptors.ts";
 /** Messages that a definition declares. */
 export {
   type MessageFn,
@@ -120,6 +123,8 @@ export {
   type UpdateType,
   update,
 } from "./api/messages.ts";
+/** Metadata of runs. */
+export type { MetadataInput } from "./api/metadata.ts";
 /** Commands broadcast to all nodes, and their outcomes. */
 export type {
   CommandBroadcast,

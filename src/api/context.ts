@@ -3,11 +3,13 @@
  *
  * This file has types only; workflow/ implements them. Every optional member is `?: T | undefined`, and undefined means "not set".
  */
+
 import type { RetryPolicy } from "../model/retry-policy.ts";
 import type { Duration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
 import type { AttributeCalls } from "./attributes.ts";
 import type { WorkflowClient } from "./client.ts";
+import type { Metadata } from "./description.ts";
 import type { RunCalls } from "./other-runs.ts";
 import type { PromiseCalls } from "./promise.ts";
 import type { Queue } from "./queue.ts";
@@ -71,6 +73,14 @@ export interface FencingToken {
 
 /** The context passed to a step function. */
 export interface StepContext {
+  /** Name of the step. */
+  readonly name: string;
+  readonly workflowId: string;
+  /** Number of the run among all runs of this workflow id, from 1. */
+  readonly runNumber: number;
+  readonly workflowName: string;
+  /** The run's metadata. Runs that `client` starts inherit it. */
+  readonly metadata: Metadata;
   /** Number of the attempt, from 1. Interrupted attempts count. */
   readonly attempt: number;
   /** Id of the node on which this attempt runs. The next one may run on another node. */
@@ -218,6 +228,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
   readonly runNumber: number;
   readonly workflowName: string;
   readonly workflowVersion: number;
+  /** The metadata that the run was started with, or inherited. Runs that it starts inherit it. */
+  readonly metadata: Metadata;
   readonly history: RunHistory;
   /** Time for which a schedule started the run, in ms since 1970, even if the start was late; null for a run without a schedule. */
   readonly scheduledTime: number | null;

@@ -106,6 +106,8 @@ export interface RunDescription extends RunSummary {
   readonly attributes: JsonObject;
   /** The memo passed at the start. */
   readonly memo: JsonObject;
+  /** The metadata that the run was started with, or inherited. */
+  readonly metadata: Metadata;
   /** The run that it was forked from; null if it is not a fork. */
   readonly forkedFrom: OriginOfFork | null;
   /** The newest run that was forked from it; null when there is none. */
@@ -220,6 +222,7 @@ export interface ScheduleDescription {
   /** Attributes of the runs that are started. */
   readonly attributes: JsonObject;
   readonly memo: JsonObject;
+  readonly metadata: Metadata;
   /** Null if the workflow's own timeout applies. */
   readonly runTimeout: number | null;
   /** Time at which the schedule was paused; null if it is not paused. */
@@ -245,3 +248,6 @@ export interface ScheduleDescription {
     readonly workflowId: string;
   } | null;
 }
+
+/** Strings that travel with a run, such as its tenant. They are fixed for the life of the run. */
+export type Metadata = Readonly<Record<string, string>>;

@@ -53,7 +53,7 @@ export interface GraphNodeCalls<C> {
   readonly nodeName: string;
   /** The node that scheduled this one; null for initial nodes and for a join of several. */
   readonly previousNodeName: string | null;
-  /** Metadata passed when the run was started. */
+  /** The run's metadata, with the `metadata` of the graph's input over it. */
   readonly metadata: Readonly<Record<string, string>>;
   /**
    * Builds a typed entry for `nextNodes`, where the type of an object literal would be too wide.
@@ -84,9 +84,7 @@ export interface GraphNodeCalls<C> {
 /** The context passed to `execute`: a step context, because the node runs as a step. */
 export interface GraphNodeContext<C = Record<string, unknown>>
   extends StepContext,
-    GraphNodeCalls<C> {
-  readonly workflowId: string;
-}
+    GraphNodeCalls<C> {}
 
 /** The context passed to `flow`: a workflow context, in the node's own scope. */
 export type GraphFlowContext<C = Record<string, unknown>> = TypedWorkflowContext<

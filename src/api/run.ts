@@ -24,6 +24,7 @@ import type {
   Signals,
   Updates,
 } from "./messages.ts";
+import type { MetadataInput } from "./metadata.ts";
 import { checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
 import type { UpdateRun } from "./run-handle.ts";
 import type { BeginOptions } from "./start-request.ts";
@@ -58,6 +59,11 @@ export interface StartOptions extends BeginOptions {
   attributes?: JsonObject | undefined;
   /** Other values that are stored with the run and shown by `describe`. They count towards the same limit as `attributes`. */
   memo?: JsonObject | undefined;
+  /**
+   * Strings that the run and its steps read as `metadata`, and that the runs which it starts
+   * inherit. At most 8 KiB. They win over inherited values and those of interceptors.
+   */
+  metadata?: MetadataInput | undefined;
 }
 
 /** A signal that is sent together with a start. */

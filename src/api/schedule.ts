@@ -47,7 +47,7 @@ export interface ScheduleChoices {
    */
   overlap?: OverlapPolicy | undefined;
   /** Options of the runs that are started. @defaultValue none */
-  start?: Pick<StartOptions, "runTimeout" | "attributes" | "memo"> | undefined;
+  start?: Pick<StartOptions, "runTimeout" | "attributes" | "memo" | "metadata"> | undefined;
 }
 
 /** Options for creating a schedule. The input may be omitted if it can be undefined. */

@@ -1,4 +1,5 @@
 /** Validates the arguments of a start, including its queue and debounce options, and builds the request. */
+
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import type { Attribute } from "../model/attribute.ts";
 import { searchableOf } from "../model/attribute-checks.ts";
@@ -10,7 +11,9 @@ import { allowManyListeners } from "../util/abort-signal.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { WorkflowClient } from "./client.ts";
 import { checkVersion, type DefinitionDetails } from "./definition.ts";
+import type { Metadata } from "./description.ts";
 import type { SignalInput } from "./message-requests.ts";
+import { encodeMetadata, mergeMetadata } from "./metadata.ts";
 import { describeValue, NO_OPTIONS, oneOf, optionsObject } from "./options.ts";
 import type { CallOptions, DescribeOptions, StartOptions } from "./run.ts";
 import type { CallBounds, ReadBounds, SignalRequest, StartRequest } from "./service.ts";
@@ -116,6 +119,7 @@ const KEYS = {
     "startDelay",
     "attributes",
     "memo",
+    "metadata",
     ...TIMING_KEYS,
     "signal",
     "callTimeout",
@@ -174,6 +178,8 @@ export interface NewestWorkflows {
 /** The client that a node's built-in workflows use. */
 export interface InnerClient extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
+  /** Returns a client whose starts inherit this metadata. */
+  inheriting(metadata: Metadata): InnerClient;
 }
 
 /** Parsed start options, unaffected by later changes to the caller's object. */
@@ -189,6 +195,8 @@ interface StartChoices {
   readonly attributes: Uint8Array | undefined;
   /** An encoded payload. */
   readonly memo: Uint8Array | undefined;
+  /** An encoded payload. */
+  readonly metadata: Uint8Array | undefined;
   /** The attributes that runs can be filtered by. */
   readonly searchable: readonly Attribute[];
 }
@@ -198,13 +206,18 @@ interface StartChoices {
  * @throws {InvalidArgumentError} for an option out of range.
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the attributes or the memo cannot be stored.
  */
-export function startChoices(options: StartInput, limitBytes: number): StartChoices {
-  return options === NO_OPTIONS ? DEFAULT_CHOICES : parseChoices(options, limitBytes);
+export function startChoices(
+  options: StartInput,
+  limitBytes: number,
+  inherited?: Metadata,
+): StartChoices {
+  if (options === NO_OPTIONS && inherited === undefined) return DEFAULT_CHOICES;
+  return parseChoices(options, limitBytes, inherited);
 }
 
 const DEFAULT_CHOICES: StartChoices = parseChoices({}, 0);
 
-function parseChoices(options: StartInput, limitBytes: number): StartChoices {
+function parseChoices(options: StartInput, limitBytes: number, inherited?: Metadata): StartChoices {
   const { workflowId, runTimeout, startDelay, attributes, memo } = options;
   const encodedAttributes =
     attributes === undefined ? undefined : encodedObject("attributes", attributes, limitBytes);
@@ -225,6 +238,10 @@ function parseChoices(options: StartInput, limitBytes: number): StartChoices {
     }),
     attributes: encodedAttributes?.payload,
     memo: memo === undefined ? undefined : encodedObject("memo", memo, limitBytes).payload,
+    metadata:
+      options.metadata === undefined && inherited === undefined
+        ? undefined
+        : encodeMetadata(mergeMetadata(inherited, options.metadata, "startWorkflow.metadata")),
     // Use the stored value, so that filters match what `describe` shows.
     searchable: searchableOf(encodedAttributes?.value),
   };
@@ -304,6 +321,7 @@ function requestOf(
     retentionMs: workflow.retentionMs ?? undefined,
     attributes,
     memo,
+    metadata: choices.metadata,
     searchable: searchable.length === 0 ? undefined : searchable,
     debounceMs: timing.debounce?.debounceMs,
     debounceMaxMs: timing.debounce?.debounceMaxMs,

@@ -223,6 +223,7 @@ function addRun(raftwork: Command): void {
     .option("--priority <number>", "priority in the queue; the highest starts first")
     .option("--attributes <json>", "search attributes, as a JSON object")
     .option("--memo <json>", "memo, as a JSON object")
+    .option("--metadata <json>", "metadata, as a JSON object of strings")
     .action(async (workflow: string, input: string | undefined, flags: RunFlags) => {
       const { run } = await import("./run.ts");
       await run(workflow, input, flags);

@@ -110,6 +110,8 @@ function valueLines(run: RunAnswer, screen: Screen): string[] {
     ["VARIABLE", run.variables],
     ["ATTRIBUTE", run.attributes],
     ["MEMO", run.memo],
+    // An older node sends none.
+    ["METADATA", run.metadata ?? {}],
   ] as const;
   const lines = parts.flatMap(([name, values]) => {
     const rows = Object.entries(values).map(([key, value]) => [key, JSON.stringify(value)]);

@@ -21,6 +21,7 @@ export interface RunFlags extends ServerFlags, OutputFlags {
   readonly priority?: string | undefined;
   readonly attributes?: string | undefined;
   readonly memo?: string | undefined;
+  readonly metadata?: string | undefined;
 }
 
 /** Starts a run of `name` or `name@version`. @throws {CommandError} */
@@ -50,6 +51,7 @@ export async function run(
     priority: numberArgument(flags.priority, "--priority"),
     attributes: await valuesOf(flags.attributes, "--attributes"),
     memo: await valuesOf(flags.memo, "--memo"),
+    metadata: (await valuesOf(flags.metadata, "--metadata")) as StartRunRequest["metadata"],
   };
   const client = await ApiClient.open(flags);
   const started = await client

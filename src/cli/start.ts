@@ -1,9 +1,11 @@
 /** `raftwork start MODULE`: a node that runs the workflows that a module exports, configured by flags, environment and file. */
+
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
+import type { Interceptor } from "../api/interceptors.ts";
 import { readConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { checkOptions } from "../runtime/options.ts";
@@ -24,10 +26,16 @@ export async function start(module: string, given: ConfigFlags): Promise<void> {
   for (const warning of warnings) logger.warn({ warning }, "check this option");
   const served = await serveOptionsOf(server);
   const workflows = await workflowsOf(module);
+  const exported = await load(module);
+  // The exports of a CommonJS module are in its default export.
+  const { interceptors } = { ...Object(exported["default"]), ...exported } as {
+    interceptors?: Interceptor[];
+  };
   const runtime = await WorkflowRuntime.open({
     closeOn: ["SIGTERM", "SIGINT"],
     ...options,
     workflows,
+    interceptors,
   });
   const count = workflows.length === 1 ? "1 workflow" : `${workflows.length} workflows`;
   const where = served === null ? "" : `  ${await urlOf(runtime, served)}`;

@@ -1,5 +1,7 @@
 /** `connect()` gives a process that is no member of a cluster the calls of a node, over the HTTP API. */
+
 import type { WorkflowClient } from "../api/client.ts";
+import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { checkCallTimeout, type NewestWorkflow } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -21,6 +23,8 @@ export interface ConnectOptions {
   callTimeout?: Duration | undefined;
   /** Sends the requests: for a proxy, a private certificate authority or a client certificate. @defaultValue the global `fetch` */
   fetch?: ((url: URL, init: RequestInit) => Promise<Response>) | undefined;
+  /** Their `metadata` functions add to each start. A client runs no steps, so it never calls `step`. @defaultValue none */
+  interceptors?: readonly Interceptor[] | undefined;
 }
 
 /** The calls of a node, in a process that is no member of the cluster. */
@@ -55,7 +59,7 @@ export class HttpClient extends RunClient implements RemoteClient {
     parts: Pick<RemoteServiceOptions, "scheduler" | "ids" | "pollMs">,
   ) {
     const given = optionsObject("connect", options, {
-      known: ["urls", "token", "callTimeout", "fetch"],
+      known: ["urls", "token", "callTimeout", "fetch", "interceptors"],
     });
     const {
       token,
@@ -87,6 +91,7 @@ export class HttpClient extends RunClient implements RemoteClient {
       payloadBytesMax: Infinity,
       nodeId: "client",
       nodeIds: () => service.nodeIds(),
+      interceptors: checkInterceptors("connect.interceptors", given.interceptors),
     });
     this.#sender = sender;
     this.#service = service;

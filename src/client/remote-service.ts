@@ -2,7 +2,9 @@
  * RemoteService implements the calls of a node over its HTTP API. Values travel in their exact form, so payloads are not decoded on the way.
  * Inputs are validated by the node alone, because a schema may change a value and must run once.
  */
+
 import type { LookCounts, RunSummary } from "../api/description.ts";
+import { decodeMetadata } from "../api/metadata.ts";
 import { checkLimits, type QueueLimitOptions, shownLimits } from "../api/queue.ts";
 import type * as api from "../api/service.ts";
 import {
@@ -93,6 +95,7 @@ export class RemoteService implements api.WorkflowService {
       debounce: debounceMs && { wait: debounceMs, maxWait: request.debounceMaxMs },
       attributes: request.attributes && exactOf(request.attributes),
       memo: request.memo && exactOf(request.memo),
+      metadata: request.metadata && decodeMetadata(request.metadata),
       signal: signal && { name: signal.name, ...signalBody(signal) },
     };
     // A start without a workflow id gives a new run its request id.
@@ -258,6 +261,8 @@ export class RemoteService implements api.WorkflowService {
       ),
       attributes: objectOf(run.attributes, "attributes"),
       memo: objectOf(run.memo, "memo"),
+      // An older node sends none.
+      metadata: run.metadata ?? {},
     };
   }
 

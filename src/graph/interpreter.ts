@@ -108,6 +108,7 @@ export class Interpreter {
 
   /** Runs the graph from its first nodes and resolves with the final state. */
   async run(first: readonly NextItem[]): Promise<unknown> {
+    this.#host.showMetadata(this.#start.metadata);
     this.#ctx.onSignal<string>("retryNode", (_ctx, id) => {
       this.#retry(id);
     });
@@ -452,7 +453,7 @@ export class Interpreter {
     this.#startedCount += 1;
     if (this.#startedCount > executionsMax) throw new GraphLimitError({ executionsMax, nodeName });
     if (node === undefined) throw new UnknownGraphNodeError({ nodeName, known: [] });
-    const calls = callsOf(item, this.#start.metadata);
+    const calls = callsOf(item);
     const { flow } = node;
     if (flow !== undefined) {
       this.#recordStart(item);
@@ -467,7 +468,6 @@ export class Interpreter {
       item.since = this.#ctx.now();
     }
     this.#recordStart(item);
-    calls["workflowId"] = this.#ctx.workflowId;
     const known = this.#plan.registered === null ? node : this.#plan.registered.get(nodeName);
     const outcome = this.#host.step<Outcome>(
       nodeName,
@@ -503,7 +503,8 @@ export class Interpreter {
       }
     });
     const state = copyOf(before.state, "the state");
-    const outcome = await node?.execute?.(ctx, state, copyOf(config, "config"));
+    const execute = (): unknown => node?.execute?.(ctx, state, copyOf(config, "config"));
+    const outcome = await this.#host.wrap(execute)(step);
     if (outcome instanceof Error) {
       const warning = "the node counts as successful; throw the error to fail it";
       step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");

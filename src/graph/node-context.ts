@@ -13,14 +13,10 @@ type Calls = Readonly<Record<string, unknown>>;
 type AnyFunction = (...args: unknown[]) => unknown;
 
 /** Returns the members that every graph node's context has. */
-export function callsOf(
-  item: Item,
-  metadata: Readonly<Record<string, string>>,
-): Record<string, unknown> {
+export function callsOf(item: Item): Record<string, unknown> {
   return {
     nodeName: item.next.nodeName,
     previousNodeName: item.previous,
-    metadata,
     next,
   };
 }

@@ -235,7 +235,7 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
 /** Continues a waiting run as new with a later start, whose input was checked for another version. Its messages and handles follow. */
 function changeVersion(
   run: MachineRun,
-  { attributes, memo, parent, scheduledTime }: RunStart,
+  { attributes, memo, metadata, parent, scheduledTime }: RunStart,
   joining: RunStart,
   changes: BatchChanges,
 ): void {
@@ -244,6 +244,7 @@ function changeVersion(
     ...joining,
     attributes,
     memo,
+    metadata,
     parent: run.is("hasParent") ? parent : undefined,
     scheduledTime,
     signal: undefined,

@@ -84,6 +84,8 @@ export interface RunStart extends RunRef {
   readonly debounceKey?: string | undefined;
   /** Trace context of the start's span: the headers of an OpenTelemetry propagator, as JSON. Needs TRACE_LEVEL. */
   readonly trace?: string | undefined;
+  /** Encoded by `encodeMetadata`. Needs level 4. */
+  readonly metadata?: Uint8Array | undefined;
 }
 
 /** The run that another one was forked from. */
@@ -311,6 +313,7 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     debounceMaxMs: command.debounceMaxMs || null,
     debounceKey: command.debounceKey ?? null,
     trace: command.trace ?? null,
+    metadata: command.metadata ?? null,
   };
 }
 
@@ -332,6 +335,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
   const startDelayMs = someUint64(wire.startDelayMs, "RunStart.startDelayMs");
   const attributes = someBytes(wire.attributes, "RunStart.attributes");
   const memo = someBytes(wire.memo, "RunStart.memo");
+  const metadata = someBytes(wire.metadata, "RunStart.metadata");
   const retentionMs = someUint64(wire.retentionMs, "RunStart.retentionMs");
   const historyEventsMax = someUint64(wire.historyEventsMax, "RunStart.historyEventsMax");
   const historyBytesMax = someUint64(wire.historyBytesMax, "RunStart.historyBytesMax");
@@ -344,6 +348,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     startDelayMs === null ? null : { startDelayMs },
     attributes === null ? null : { attributes },
     memo === null ? null : { memo },
+    metadata === null ? null : { metadata },
     retentionMs === null ? null : { retentionMs },
     historyEventsMax === null ? null : { historyEventsMax },
     historyBytesMax === null ? null : { historyBytesMax },

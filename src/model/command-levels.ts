@@ -28,7 +28,8 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 
 /** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
-  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace.
+  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace,
+  // metadata.
   [
     1,
     new Map([
@@ -43,6 +44,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [25, 2],
       [26, 3],
       [27, 3],
+      [28, 4],
     ]),
   ],
   // TimerFired: settles.
@@ -158,6 +160,23 @@ export const CHECKED_INPUT_LEVEL = 4;
 /** Level of `Send.knownAt`. */
 export const KNOWN_AT_LEVEL = 4;
 
+/** Key of the metadata in its payload, and in the specification of a schedule. */
+export const METADATA_KEY = "raftwork:metadata";
+
+/** Level of the payloads that {@link levelOfPayloads} finds. */
+export const PAYLOAD_LEVEL = 4;
+
+const PAYLOAD_MARKS = [`"${METADATA_KEY}":`];
+
+/**
+ * Returns the level that the payloads in these bytes need, however deeply they are nested. Payloads
+ * are JSON, so a search finds them; in a user's string the quotes would be escaped.
+ */
+export function levelOfPayloads(bytes: Uint8Array): number {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return PAYLOAD_MARKS.some((mark) => buffer.includes(mark)) ? PAYLOAD_LEVEL : FIRST_COMMAND_LEVEL;
+}
+
 /** The levels of this version. */
 export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({
   known: COMMAND_LEVEL,
@@ -165,14 +184,14 @@ export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({
   byField: FIELD_LEVELS,
 });
 
-/** Returns the level of an encoded command, including its fields; Infinity for an unknown command. */
+/** Returns the level of an encoded command, with its fields and payloads; Infinity for an unknown command. */
 export function levelOfCommand(
   encoded: Uint8Array,
   { byNumber, byField }: Pick<CommandLevels, "byNumber" | "byField">,
 ): number {
   const cursor: Cursor = { bytes: encoded, at: 0 };
   const number = fieldOf(readVarint(cursor, COMMAND));
-  const level = byNumber.get(number) ?? Infinity;
+  const level = Math.max(byNumber.get(number) ?? Infinity, levelOfPayloads(encoded));
   const levels = byField.get(number);
   if (levels === undefined) return level;
   const length = readVarint(cursor, COMMAND);

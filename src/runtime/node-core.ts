@@ -5,6 +5,7 @@
 
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
+import { type Interceptor, stepWrapper } from "../api/interceptors.ts";
 import { optionsObject } from "../api/options.ts";
 import { callBounds } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
@@ -55,6 +56,8 @@ export interface ExecutionOptions {
   /** Placement of steps that may run on any node. Tests use "others" to run them all remotely. @defaultValue "any" */
   readonly stepPlacement?: "any" | "others" | undefined;
   readonly historyLimits: HistoryLimits;
+  /** @defaultValue none */
+  readonly interceptors?: readonly Interceptor[] | undefined;
   /** Intercepts the leader's calls of step functions, so that test runtimes can count and replace them. */
   readonly interceptStep?: StepInterceptor | undefined;
 }
@@ -363,6 +366,7 @@ export class NodeCore {
       userLogger: (options.userLogger ?? logger).child(names),
       settings: {
         ...execution,
+        wrapStep: stepWrapper(execution.interceptors ?? []),
         graphEvents: this.events,
         foreignAwaitMs: FOREIGN_AWAIT_MS,
         payloadBytesMax: this.payloadBytesMax,
@@ -391,7 +395,8 @@ export class NodeCore {
   }
 
   /** Creates the client for steps. It has the runtime's calls on runs, but cannot close the runtime. */
-  #stepClient({ ids, callTimeoutMs = CALL_TIMEOUT_MS }: WorkflowSideOptions): StepClient {
+  #stepClient(options: WorkflowSideOptions): StepClient {
+    const { ids, callTimeoutMs = CALL_TIMEOUT_MS, execution } = options;
     const client = new RunClient({
       service: () => this.group.calls,
       registry: this.registry,
@@ -401,6 +406,7 @@ export class NodeCore {
       remoteDefinitions: () => this.remoteDefinitions,
       nodeId: this.nodeId,
       nodeIds: () => this.memberIds(),
+      interceptors: execution.interceptors,
     });
     return Object.assign(client, { core: () => this, hasSeededIds: ids instanceof SeededIds });
   }

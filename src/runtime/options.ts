@@ -1,6 +1,8 @@
 /** Options of a runtime: the public form, and its validation. */
+
 import { getHeapStatistics } from "node:v8";
 import type { AnyWorkflow } from "../api/definition.ts";
+import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import { checkCallTimeout } from "../api/start-request.ts";
 import { checkDiscovery, type OpenDiscovery } from "../cluster/discovery/options.ts";
@@ -69,6 +71,8 @@ export interface RuntimeOptions {
   encryption?: EncryptionOptions | undefined;
   /** Workflows that this node can run. More can be registered later. */
   workflows?: readonly AnyWorkflow[] | undefined;
+  /** Functions that add metadata to starts and wrap the attempts of steps. The first is outermost. @defaultValue none */
+  interceptors?: readonly Interceptor[] | undefined;
   /** Receives the log lines of the node: an object with the methods of pino. @defaultValue lines to stderr, see `logFormat` */
   logger?: Logger | undefined;
   /**
@@ -225,6 +229,7 @@ const KEYS = {
     "log",
     "encryption",
     "workflows",
+    "interceptors",
     "logger",
     "logLevel",
     "logFormat",
@@ -351,6 +356,7 @@ export function checkExecution(given: RuntimeOptions, isProduction: boolean): Ex
         ? undefined
         : checkCount("graphNodeConcurrency", given.graphNodeConcurrency, 1),
     labels: checkLabels(given.labels),
+    interceptors: checkInterceptors("interceptors", given.interceptors),
     historyLimits: {
       historyEventsMax: checkCount("historyEventsMax", given.historyEventsMax ?? historyEventsMax),
       historyBytesMax: checkSize("historyBytesMax", given.historyBytesMax ?? historyBytesMax),

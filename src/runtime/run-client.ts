@@ -2,6 +2,7 @@
  * RunClient implements WorkflowClient on one node, including workflow lookup, update-with-start and broadcast commands. `WorkflowRuntime`
  * and the test runtimes extend it.
  */
+
 import {
   type BulkResult,
   type ForEachRunOptions,
@@ -20,11 +21,13 @@ import {
 } from "../api/definition.ts";
 import type {
   LookCounts,
+  Metadata,
   PageOptions,
   ReadOptions,
   RunFilter,
   RunPage,
 } from "../api/description.ts";
+import { collectMetadata, type Interceptor } from "../api/interceptors.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
 import { type SignalInput, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
@@ -80,7 +83,7 @@ import {
 } from "../errors/index.ts";
 import type { Outcome } from "../model/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import { ALL_RUNS, assertWellFormed } from "../model/names.ts";
+import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../model/values/payload-codec.ts";
 import { listSchedules, makeSchedule, scheduleOf } from "../schedules/schedule-handle.ts";
@@ -104,6 +107,10 @@ export interface RunClientOptions {
   readonly nodeIds: () => Promise<readonly string[]>;
   /** Request id of all calls. @defaultValue each call gets a new one */
   readonly requestId?: Uint8Array | undefined;
+  /** @defaultValue none */
+  readonly interceptors?: readonly Interceptor[] | undefined;
+  /** Metadata that all starts inherit. @defaultValue none */
+  readonly metadata?: Metadata | undefined;
 }
 
 /** Starts, finds and manages runs through one node. */
@@ -130,7 +137,8 @@ export class RunClient implements WorkflowClient {
     const options = startOptions(given, input);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const found = startable(workflow, options.version, this.#options);
-    const choices = startChoices(options, payloadBytesMax);
+    const inherited = this.#metadataFor(found.workflow);
+    const choices = startChoices(options, payloadBytesMax, inherited);
     const frame = this.#handleDependencies();
     const signal = options.signal && this.#firstSignal(options.signal, found.workflow, frame);
     const prepared =
@@ -260,6 +268,11 @@ export class RunClient implements WorkflowClient {
     return new RunClient({ ...this.#options, ids, requestId });
   }
 
+  /** @internal Returns a client whose starts inherit `metadata`, with the same added properties. */
+  inheriting(metadata: Metadata): RunClient {
+    return Object.assign(new RunClient({ ...this.#options, metadata }), this);
+  }
+
   /** @internal Returns a handle on the run that a request addresses. */
   runAt(target: RunTarget): RunHandle {
     assertWellFormed(target.workflowId, "getRun.workflowId");
@@ -350,6 +363,14 @@ export class RunClient implements WorkflowClient {
     };
     const outcomes = await broadcast(given, { callTimeoutMs, senderNodeId, nodeIds, start });
     return outcomes as CommandOutcome<Result>[];
+  }
+
+  /** Returns the metadata of a start, before the call's own values. */
+  #metadataFor({ name }: WorkflowVersion): Metadata | undefined {
+    // These runs serve many callers.
+    if (name === SCHEDULE_WORKFLOW || name === COMMAND_NAME) return undefined;
+    const { interceptors, metadata } = this.#options;
+    return interceptors?.length ? collectMetadata(interceptors, metadata) : metadata;
   }
 
   #settlePromise(id: string, outcome: Outcome, options: CallOptions | undefined): Promise<void> {

@@ -28,7 +28,7 @@ import { systemScheduler } from "../util/scheduler.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import type { RestoreOptions } from "./backup.ts";
 import { type ClosingSignal, closeOnSignal } from "./host/closing-signals.ts";
-import { NodeCore } from "./node-core.ts";
+import { type ExecutionOptions, NodeCore } from "./node-core.ts";
 import { openCore, randomSeed } from "./node-parts.ts";
 import { checkOptions, type RuntimeOptions } from "./options.ts";
 import { RunClient, type RunClientOptions } from "./run-client.ts";
@@ -64,18 +64,16 @@ export function insideOf(runtime: unknown): RuntimeInside | undefined {
   return runtime instanceof WorkflowRuntime ? inside(runtime) : undefined;
 }
 
+interface ClientParts extends Pick<RunClientOptions, "ids" | "callTimeoutMs" | "registry"> {
+  readonly execution: ExecutionOptions;
+}
+
 /** Creates a runtime on an open node. It does not keep the process alive or handle process signals. */
-export function runtimeOn(
-  core: NodeCore,
-  options: Pick<RunClientOptions, "ids" | "callTimeoutMs" | "registry">,
-): WorkflowRuntime {
+export function runtimeOn(core: NodeCore, options: ClientParts): WorkflowRuntime {
   return construct(partsOf(core, options));
 }
 
-function partsOf(
-  core: NodeCore,
-  options: Pick<RunClientOptions, "ids" | "callTimeoutMs" | "registry">,
-): RuntimeParts {
+function partsOf(core: NodeCore, options: ClientParts): RuntimeParts {
   const { registry, ids, callTimeoutMs } = options;
   const { payloadBytesMax } = core;
   const remoteDefinitions = (): RemoteDefinitions | null => core.remoteDefinitions;
@@ -91,6 +89,7 @@ function partsOf(
       remoteDefinitions,
       nodeId: core.nodeId,
       nodeIds: () => core.memberIds(),
+      interceptors: options.execution.interceptors,
     },
   };
 }

@@ -1,4 +1,5 @@
 /** The client side of schedules. Each call is an update or a query on the schedule's own run. */
+
 import type { WorkflowClient } from "../api/client.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { PageOptions, ReadOptions, ScheduleDescription } from "../api/description.ts";
@@ -22,6 +23,7 @@ import {
   UpgradeInProgressError,
   WorkflowNotFoundError,
 } from "../errors/index.ts";
+import { METADATA_KEY } from "../model/command-levels.ts";
 import { assertWellFormed, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { nextTimes } from "./next-times.ts";
 import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
@@ -203,6 +205,7 @@ export class ScheduleHandle implements Schedule {
       input,
       attributes: start.attributes ?? {},
       memo: start.memo ?? {},
+      metadata: start[METADATA_KEY] ?? {},
       runTimeout: start.runTimeout,
       pausedAt: pause?.since ?? null,
       pauseReason: pause?.reason ?? null,

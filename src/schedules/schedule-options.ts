@@ -1,7 +1,9 @@
 /** Validates the options of a schedule and builds its specification, before anything is written. */
+import { mergeMetadata } from "../api/metadata.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { METADATA_KEY } from "../model/command-levels.ts";
 import { assertWellFormed, utf8Size } from "../model/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import { type Duration, parseDuration, timeToMs } from "../util/duration.ts";
@@ -146,9 +148,10 @@ export function checkTime(field: string, raw: unknown): number {
 
 function startOf(raw: ScheduleChoices["start"]): ScheduledStart {
   const field = "schedule.start";
-  const { runTimeout, attributes, memo } = optionsObject(field, raw, {
-    known: ["runTimeout", "attributes", "memo"],
+  const { runTimeout, attributes, memo, metadata } = optionsObject(field, raw, {
+    known: ["runTimeout", "attributes", "memo", "metadata"],
   });
+  const checked = mergeMetadata(undefined, metadata, `${field}.metadata`);
   for (const [name, value] of Object.entries({ attributes, memo })) {
     const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
     if (value !== undefined && !isObject) {
@@ -159,6 +162,7 @@ function startOf(raw: ScheduleChoices["start"]): ScheduledStart {
     runTimeout: runTimeout === undefined ? null : parseDuration(runTimeout, `${field}.runTimeout`),
     attributes: attributes ?? null,
     memo: memo ?? null,
+    ...(checked === undefined ? null : { [METADATA_KEY]: checked }),
   };
 }
 

@@ -7,12 +7,14 @@
  * Every schedule starts under rules 1, which nodes of command level 2 replay too, so its behaviour under them must not change. The
  * leader's signal (workflow/jobs/background-jobs.ts) switches it to rules 2.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { StepContext } from "../api/context.ts";
 import type { OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { ChildOptions, ChildRun } from "../api/other-runs.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { ScheduleNotFoundError } from "../errors/index.ts";
+import { METADATA_KEY } from "../model/command-levels.ts";
 import { SCHEDULE_BLOCKED_BY, SCHEDULE_FORK, SCHEDULE_RULES } from "../model/names.ts";
 import type { ScheduledStart } from "../workflow/execution/run-calls.ts";
 import { type DuePolicy, DueTimes } from "./due-times.ts";
@@ -505,6 +507,7 @@ export class ScheduleRun {
       runTimeout: runTimeout ?? undefined,
       attributes: attributes ?? undefined,
       memo: memo ?? undefined,
+      metadata: start[METADATA_KEY],
       ifRunning: "fail",
       ifClosed: rerun === true ? "startNew" : "fail",
       parentClosePolicy: "abandon",

@@ -2,9 +2,10 @@
  * The data of a schedule as stored in the log: its specification (options with defaults applied, times and durations in ms), and the state
  * and messages of its run.
  */
-import type { JsonObject, OverlapPolicy, ScheduledRun } from "../api/description.ts";
+import type { JsonObject, Metadata, OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
+import { METADATA_KEY } from "../model/command-levels.ts";
 import type { SCHEDULE_FORK, SCHEDULE_RULES } from "../model/names.ts";
 import type { DueTimesState } from "./due-times.ts";
 import type { Progress } from "./schedule-plan.ts";
@@ -31,6 +32,8 @@ export interface ScheduledStart {
   readonly runTimeout: number | null;
   readonly attributes: JsonObject | null;
   readonly memo: JsonObject | null;
+  /** The key keeps the specification from a cluster with an older member, which would ignore it. */
+  readonly [METADATA_KEY]?: Metadata;
 }
 
 /** The specification of a schedule. */
@@ -64,6 +67,7 @@ export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
       runTimeout: runTimeout ?? undefined,
       attributes: attributes ?? undefined,
       memo: memo ?? undefined,
+      metadata: start[METADATA_KEY],
     },
   };
 }

@@ -216,7 +216,8 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly variablePreviews?: Readonly<Record<string, ValuePreview>> | undefined;
   readonly attributes: Readonly<Record<string, Value>>;
   readonly memo: Readonly<Record<string, Value>>;
-  /** True when the caller may not see values: variables, attributes and memo are empty. */
+  readonly metadata: Readonly<Record<string, string>>;
+  /** True when the caller may not see values: variables, attributes, memo and metadata are empty. */
   readonly areValuesHidden: boolean;
   /** True when the answering node has the workflow registered, and it is a graph. */
   readonly isGraph: boolean;
@@ -381,6 +382,7 @@ export interface StartRunRequest {
     | undefined;
   readonly attributes?: Readonly<Record<string, Value>> | undefined;
   readonly memo?: Readonly<Record<string, Value>> | undefined;
+  readonly metadata?: Readonly<Record<string, string>> | undefined;
   /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: (SignalBody & { readonly name: string }) | undefined;
 }

@@ -38,6 +38,7 @@ const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
   debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
   attributes: v.optional(valuesByName),
   memo: v.optional(valuesByName),
+  metadata: v.optional(v.record(v.string(), v.string())),
   signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
 });
 const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);

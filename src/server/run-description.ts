@@ -60,6 +60,7 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     leaderNodeId: summary.leaderNodeId,
     isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
     ...others,
+    metadata: view.areHidden ? {} : others.metadata,
     stack: view.areHidden ? [] : stackOf(failure, call.editor),
     ...ancestorsOf(node, run),
     failedBecauseOf: summary.status === "failed" ? failedBelow(node, run, failure) : null,

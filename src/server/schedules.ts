@@ -137,6 +137,7 @@ function answerOf(
     ...(shown === undefined ? null : { input: shown }),
     attributes: shownValues(attributes, view),
     memo: shownValues(memo, view),
+    metadata: view.areHidden ? {} : schedule.metadata,
   };
 }
 

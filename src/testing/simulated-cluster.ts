@@ -4,8 +4,10 @@
  * Invariants: time does not jump to the next timer of a run until the cluster has settled, or has had `SETTLE_MAX_MS` to do so. A call
  * whose node dies or is cut off is repeated on another node with the same request id.
  */
+
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { RuntimeEvents } from "../api/events.ts";
+import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { resultOf, updateResultOf } from "../api/run-handle.ts";
 import type { RunEnding, RunTarget, StartedUpdate, WorkflowService } from "../api/service.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
@@ -85,6 +87,7 @@ export class SimulatedCluster {
   readonly random: SeededRandom;
   readonly ids: SeededIds;
   readonly callTimeoutMs: number;
+  readonly interceptors: readonly Interceptor[];
   readonly payloadBytesMax: number;
   readonly members: ReadonlyMap<string, Member>;
   readonly #options: TestRuntimeOptions;
@@ -107,6 +110,7 @@ export class SimulatedCluster {
     this.clock = clock;
     this.random = new SeededRandom(seed);
     this.ids = new SeededIds(new SeededRandom(seed + 1));
+    this.interceptors = checkInterceptors("interceptors", options.interceptors);
     this.callTimeoutMs = parseDuration(options.callTimeout ?? "10s", "callTimeout");
     this.payloadBytesMax = checkSizes(options).payloadBytesMax ?? PAYLOAD_BYTES_MAX;
     this.events = new EventHub<RuntimeEvents>(EVENT_NAMES, logger);

@@ -57,6 +57,7 @@ export class TestCluster extends RunClient implements AsyncDisposable {
         return cluster.entry.nodeId;
       },
       nodeIds: () => Promise.resolve(cluster.nodeIds),
+      interceptors: cluster.interceptors,
     });
     this.#cluster = cluster;
   }

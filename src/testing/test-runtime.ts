@@ -4,10 +4,12 @@
  *
  * Invariant: with the same seed and the same calls, everything happens in the same order and with the same ids.
  */
+
 import type { StepFn } from "../api/context.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { EventSource, RuntimeEvents } from "../api/events.ts";
 import type { GraphRegistry } from "../api/graph.ts";
+import { checkInterceptors } from "../api/interceptors.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
@@ -36,6 +38,7 @@ export interface TestRuntimeOptions
   extends Pick<
     RuntimeOptions,
     | "workflows"
+    | "interceptors"
     | "replay"
     | "nonDurableAwait"
     | "verifyDeterminism"
@@ -69,6 +72,7 @@ export interface TestRuntimeOptions
 export const TEST_OPTIONS: { readonly known: readonly string[] } = {
   known: [
     "workflows",
+    "interceptors",
     "replay",
     "nonDurableAwait",
     "verifyDeterminism",
@@ -169,6 +173,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       payloadBytesMax: checkSizes(options).payloadBytesMax ?? PAYLOAD_BYTES_MAX,
       nodeId: NODE_ID,
       nodeIds: () => Promise.resolve([NODE_ID]),
+      interceptors: checkInterceptors("interceptors", options.interceptors),
     });
     this.#parts = world;
     this.#instance = instance;

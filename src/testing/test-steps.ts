@@ -49,10 +49,15 @@ export class TestSteps implements StepsInFlight {
 
   /** Returns the interceptor of one process. It counts each call, and calls the mock if there is one. */
   interceptor(owner: object): StepInterceptor {
-    return (name, fn) => (step) => {
-      this.#executions.set(name, this.executions(name) + 1);
-      if (this.count === 0) this.#resources.setBaseline();
-      return this.#counted((this.#mocks.get(name) ?? fn)(step), owner);
+    return (name, fn, wrap) => {
+      const call = wrap((step) => {
+        this.#executions.set(name, this.executions(name) + 1);
+        return (this.#mocks.get(name) ?? fn)(step);
+      });
+      return (step) => {
+        if (this.count === 0) this.#resources.setBaseline();
+        return this.#counted(call(step), owner);
+      };
     };
   }
 

@@ -4,6 +4,7 @@
  *
  * All its data is derived from the state and from effects, so it can be rebuilt after a restart.
  */
+
 import { NonDeterminismError, RuntimeClosedError } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
@@ -28,6 +29,7 @@ import {
   type RunWarning,
   type TurnWork,
 } from "./execution/executor.ts";
+import type { RunMetadata } from "./execution/function-call.ts";
 import { watchRejections } from "./execution/rejection-watch.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
@@ -409,6 +411,11 @@ export class WorkflowEngine implements ExecutorHost {
   traced({ run }: RunExecutor, trace: string): void {
     const slot = this.#slots.get(run);
     if (slot !== undefined) slot.trace = trace;
+  }
+
+  metadataSet({ run }: RunExecutor, metadata: RunMetadata): void {
+    const slot = this.#slots.get(run);
+    if (slot !== undefined) slot.metadata = metadata;
   }
 
   hasClosures(executor: RunExecutor): boolean {

@@ -47,7 +47,10 @@ const WORDS: Readonly<Record<string, string>> = {
   "Date | number": "`Date`, ms since 1970",
   "string | readonly string[]": "text, list of text",
   OverlapPolicy: "[policy](schedules.md#when-runs-overlap)",
-  'Pick<StartOptions, "runTimeout" | "attributes" | "memo">': "`{ runTimeout, attributes, memo }`",
+  'Pick<StartOptions, "runTimeout" | "attributes" | "memo" | "metadata">':
+    "`{ runTimeout, attributes, memo, metadata }`",
+  Interceptor: "[interceptors](metadata.md#interceptors)",
+  MetadataInput: "[strings by name](metadata.md)",
   '"any" | "leader" | "others" | { readonly label: string }':
     '[`"any"`, `"leader"`, `"others"`, `{ label }`](steps.md#where-it-runs)',
   Queue: "[queue](queues.md)",

@@ -187,6 +187,16 @@ test("21: a letter is read while another server writes it, also when the writer 
   ]);
 });
 
+test("30: steps and children see the tenant of their request", async () => {
+  const output = await example("30-tenants.ts");
+  expect(output.trim().split("\n")).toEqual(
+    ["acme", "globex"].flatMap((tenant) => [
+      `${tenant}: attempt 1 of read: Error: the database is busy`,
+      `read ${tenant}.orders, wrote ${tenant}.archive`,
+    ]),
+  );
+});
+
 test("22: the trace of an order has both attempts of its step, and its child", async () => {
   const output = await example("22-traces.ts");
   expect(output.trim().split("\n")).toEqual([

@@ -54,6 +54,7 @@ const start = oddOptions({
   startDelay: duration,
   attributes: fc.jsonValue(),
   memo: fc.jsonValue(),
+  metadata: fc.jsonValue(),
 });
 const workflows = fc.oneof(odd, fc.constantFrom("echo", "echo", "nobody"));
 const status = fc.constantFrom("running", "completed", "failed", "terminated");

@@ -11,7 +11,7 @@ import { type GraphState, HISTORY_EVENTS_MAX, Interpreter } from "./interpreter.
 import { type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
 import { NEIGHBOUR, Neighbours } from "./neighbours.ts";
 import { type Action, flatten, type Program } from "./program.ts";
-import { ONE_SLOT, World } from "./world.ts";
+import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
 /** Workflow id of the root. Those of its children start with it. */
 export const ROOT_ID = "main";
@@ -25,6 +25,7 @@ const probe = defineWorkflow({ name: "probe", version: 1, queue: ONE_SLOT }, asy
 
 export async function runProgram(program: Program, nodes: number): Promise<Ledger> {
   const world = new World();
+  world.tenant = program.hasTenant && "acme";
   const neighbours = new Neighbours(world);
   const interpreter = new Interpreter(program, world, "old");
   const [oldCode = [], newCode = []] = [interpreter, new Interpreter(program, world, "new")].map(
@@ -33,6 +34,7 @@ export async function runProgram(program: Program, nodes: number): Promise<Ledge
   const options = {
     workflows: oldCode,
     seed: program.seed,
+    interceptors: program.hasTenant && [world.tenancy],
     startTime: 0,
     // Steps wait in virtual time.
     stepGrace: 0,
@@ -113,7 +115,7 @@ class Driver {
   }
 
   async run(program: Program): Promise<void> {
-    await this.#start(program);
+    await TENANTS.run(this.#world.tenant, () => this.#start(program));
     for (const action of program.actions) {
       if (action.type === "fork") await this.#end();
       await this.#wait(action);

@@ -210,7 +210,9 @@ function throughJson(program: Program): Program {
 /** Programs that shrink by their structure, which also lifts a block out of the blocks around it. */
 class Programs extends fc.Arbitrary<Program> {
   generate(random: fc.Random): fc.Value<Program> {
-    const program = throughJson(drawn.generate(random, undefined).value);
+    const plain = throughJson(drawn.generate(random, undefined).value);
+    // Derived from the seed, so that it draws no number.
+    const program: Program = (plain.seed ?? 0) % 2 === 1 ? { ...plain, hasTenant: true } : plain;
     const isDeployed = random.nextInt(1, 100) <= 37;
     return new fc.Value(
       throughJson(isDeployed ? withDeployment(program, random) : program),

@@ -130,6 +130,8 @@ export interface Program {
   readonly startDelayMs?: number;
   readonly runTimeoutMs?: number;
   readonly replaysAlways?: true;
+  /** The root is started for a tenant, which interceptors carry into every attempt. */
+  readonly hasTenant?: true;
   readonly root: Workflow | Graph | RegisteredGraph;
   readonly actions: readonly Action[];
 }

@@ -1,10 +1,20 @@
 /** The outside world of a program: a service that steps call. It deduplicates by idempotency key, takes virtual time, and writes the ledger. */
-import { defineQueue, type Logger, type StepContext, type StepOptions } from "../../src/index.ts";
+import { AsyncLocalStorage } from "node:async_hooks";
+import {
+  defineQueue,
+  type Interceptor,
+  type Logger,
+  type StepContext,
+  type StepOptions,
+} from "../../src/index.ts";
 import { type Attempt, Ledger, type RunRef, runName, type Site } from "./ledger.ts";
 import type { Failing, Work } from "./program.ts";
 
 /** The queue of steps and runs that are `queued`. */
 export const ONE_SLOT = defineQueue({ name: "one slot", concurrency: 1 });
+
+/** The tenant of the request or the attempt in progress. */
+export const TENANTS = new AsyncLocalStorage<string | undefined>();
 
 /** The warning that names a step of unknown outcome. */
 const UNKNOWN_OUTCOME = /outcome.*unknown|unknown.*outcome/;
@@ -41,6 +51,13 @@ export class World {
   /** The attempts in flight, with their nodes. */
   readonly #running = new Map<Attempt, { nodeId: string; signal: AbortSignal; stop: () => void }>();
   #lastFields: Record<string, unknown> = {};
+
+  /** The tenant that each attempt must see; undefined if the program has none. */
+  tenant: string | undefined;
+  readonly tenancy: Interceptor = {
+    metadata: () => ({ tenant: TENANTS.getStore() }),
+    step: (step, next) => TENANTS.run(step.metadata["tenant"], next),
+  };
 
   /** The logger for the runtime. */
   logger(bound: object = {}): Logger {
@@ -106,7 +123,7 @@ export class World {
   }
 
   #start(site: Site, step: StepContext, isUndo: boolean): Attempt {
-    // Only its logger tells a step which run and operation it belongs to.
+    // Only its logger tells a step which operation it belongs to.
     step.logger.info({}, "attempt");
     const { workflowId, runNumber, key } = this.#lastFields as unknown as RunRef & { key: string };
     const attempt: Attempt = {
@@ -123,6 +140,9 @@ export class World {
     };
     this.ledger.write(`${describe(attempt)} starts`);
     this.ledger.attempts.push(attempt);
+    if (TENANTS.getStore() !== this.tenant) {
+      this.ledger.violated("a step sees its tenant", `${site.path}: ${TENANTS.getStore()}`);
+    }
     for (const [other, { signal }] of this.#running) {
       // An attempt that is aborted or lost gives up its slot, even if it goes on.
       if (site.work.queued && other.site.work.queued && other.lost === null && !signal.aborted)

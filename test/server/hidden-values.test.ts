@@ -35,6 +35,9 @@ beforeAll(async () => {
   hiding = await serve(runtime, { port: 0, values: "hidden", auth: { anonymous: "operate" } });
   for (const kind of ["failed", "retrying", "paused"] as const)
     await runtime.startWorkflow(job, kind, { workflowId: kind });
+  const start = { metadata: { pin: SECRET } };
+  await runtime.startWorkflow(job, "failed", { workflowId: "tenant", startDelay: "1d", ...start });
+  await runtime.schedule(job, { scheduleId: "tenant", every: "365d", input: "failed", start });
   const ended = await runtime.startWorkflow(job, "retrying", { workflowId: "terminated" });
   await ended.terminate({ reason: SECRET });
   await runtime.runWorkflow(parent, undefined, { workflowId: "parent" }).catch(() => {});
@@ -73,6 +76,13 @@ test.each([
   expect(shown.text).toContain(SECRET);
   expect(hidden.text).not.toContain(SECRET);
   expect(hidden.status).toBe(shown.status);
+});
+
+test.each(["GET /runs/tenant", "GET /schedules/tenant"])("%s hides metadata", async (call) => {
+  expect((await send(served.server, call)).body["metadata"]).toEqual({ pin: SECRET });
+  const hidden = await send(hiding, call);
+  expect(hidden.body["metadata"]).toEqual({});
+  expect(hidden.text).not.toContain(SECRET);
 });
 
 test("the fields, names and codes of errors stay, and so do the server's own messages", async () => {

@@ -39,7 +39,10 @@ export class ClientRuntime extends HttpClient {
     const scheduler = pumped(inside);
     const ids = new SeededIds(new SeededRandom(seed + 2));
     const options = { urls: "http://balancer.test", fetch: through(balancer(inside)) };
-    super(options, { scheduler, ids, pollMs: POLL_MS });
+    super(
+      { ...options, interceptors: inside.cluster.interceptors },
+      { scheduler, ids, pollMs: POLL_MS },
+    );
     this.inside = inside;
   }
 

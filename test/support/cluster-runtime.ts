@@ -129,9 +129,9 @@ export class ClusterRuntime extends TestCluster {
     events?.on("fatal", ({ error }) => {
       this.#fatal.push(`${nodeId} stopped: ${error.message}`);
     });
-    const interceptStep: typeof execution.interceptStep = (name, fn) => (step) => {
+    const interceptStep: typeof execution.interceptStep = (name, fn, wrap) => (step) => {
       this.#calls.begin({ name, step, nodeId, life });
-      return execution.interceptStep?.(name, fn)(step);
+      return execution.interceptStep?.(name, fn, wrap)(step);
     };
     return {
       ...options,

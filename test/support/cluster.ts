@@ -113,8 +113,8 @@ export class NodeCluster extends MemoryNodes {
         maxResidentRuns: 10_000,
         historyLimits: HISTORY_LIMITS,
         stepPlacement: STEP_PLACEMENT,
-        interceptStep: (name, fn) => {
-          const inner = intercepted?.(name, fn) ?? fn;
+        interceptStep: (name, fn, wrap) => {
+          const inner = intercepted?.(name, fn, wrap) ?? wrap(fn);
           return (step) => {
             onStep?.(nodeId, step.idempotencyKey);
             return inner(step);

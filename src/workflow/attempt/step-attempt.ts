@@ -19,14 +19,13 @@ export type AttemptEnd =
   | { readonly type: "outOfTime"; readonly error: Error };
 
 interface StepAttemptOptions extends StepRunOptions {
-  readonly stepName: string;
   readonly work: StepWork;
   readonly scheduler: Scheduler;
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
   /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
   /** The part of the run's slot that an attempt uses. */
-  readonly slot: { closures: number; readonly trace: string | undefined };
+  readonly slot: StepRunOptions["slot"] & { closures: number; readonly trace: string | undefined };
   host: AttemptHost;
 }
 

@@ -1,7 +1,10 @@
 /** The context that a step's function receives for one attempt: abort signal, heartbeats, streams, idempotency key and fencing token. */
+
 import { hash } from "node:crypto";
 import type { WorkflowClient } from "../../api/client.ts";
 import type { FencingToken, StepContext } from "../../api/context.ts";
+import type { Metadata } from "../../api/description.ts";
+import { NO_METADATA } from "../../api/metadata.ts";
 import type { InnerClient } from "../../api/start-request.ts";
 import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
@@ -10,6 +13,7 @@ import { orderedNumber } from "../../model/key-parts.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
+import type { RunMetadata } from "../execution/function-call.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
@@ -43,6 +47,8 @@ export interface StepNode {
 export interface StepRunOptions {
   readonly run: ActiveRun;
   readonly key: string;
+  readonly stepName: string;
+  readonly slot: { readonly metadata: RunMetadata | undefined };
   readonly work: { readonly keyRunId?: Uint8Array | undefined };
   readonly attempt: number;
   readonly term: number;
@@ -68,6 +74,7 @@ class StepParts {
   closedBy: Error | null = null;
   idempotencyKey: string | null = null;
   logger: Logger | null = null;
+  client: WorkflowClient | null = null;
   heartbeat: ((details?: unknown) => void) | null = null;
   lastHeartbeat: { readonly payload: Uint8Array | null } | null = null;
   stream: (<T>(name: string) => StreamWriter<T>) | null = null;
@@ -88,6 +95,26 @@ export class StepRun implements StepContext {
     this.nodeId = options.node.nodeId;
   }
 
+  get name(): string {
+    return this.#options.stepName;
+  }
+
+  get workflowId(): string {
+    return this.#options.run.workflowId;
+  }
+
+  get runNumber(): number {
+    return this.#options.run.runNumber;
+  }
+
+  get workflowName(): string {
+    return this.#options.run.workflowName;
+  }
+
+  get metadata(): Metadata {
+    return this.#options.slot.metadata?.shown ?? NO_METADATA;
+  }
+
   get idempotencyKey(): string {
     const { run, key, work } = this.#options;
     this.#parts.idempotencyKey ??= idempotencyKeyOf(work.keyRunId ?? run.runId, key);
@@ -104,7 +131,9 @@ export class StepRun implements StepContext {
   }
 
   get client(): WorkflowClient {
-    return this.#options.node.calls.client();
+    const client = this.#options.node.calls.client();
+    const own = this.#options.slot.metadata?.own;
+    return own === undefined ? client : (this.#parts.client ??= client.inheriting(own));
   }
 
   get abortSignal(): AbortSignal {
@@ -194,6 +223,11 @@ export class StepRun implements StepContext {
 }
 
 const MEMBERS: Readonly<Record<keyof StepContext, true>> = {
+  name: true,
+  workflowId: true,
+  runNumber: true,
+  workflowName: true,
+  metadata: true,
   attempt: true,
   nodeId: true,
   idempotencyKey: true,

@@ -563,6 +563,7 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
       attributes: asked.attributes,
       searchable: asked.searchable,
       memo: asked.memo,
+      metadata: asked.metadata,
       retentionMs: asked.retentionMs,
       signal: firstSignal(asked),
       place: asked.place,

@@ -2,8 +2,10 @@
  * RunReader describes, lists and counts runs and reads their histories. It uses the applied state of one group, and the functions that run
  * on this node.
  */
+
 import type { LookCounts, PendingOperation, RunSummary } from "../../api/description.ts";
 import { historyEvent, originOfFork } from "../../api/history-view.ts";
+import { decodeMetadata } from "../../api/metadata.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
@@ -184,6 +186,7 @@ export class RunReader {
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, initial?.attributes ?? null),
       memo: initial?.memo ?? null,
+      metadata: decodeMetadata(initial?.metadata),
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
     };

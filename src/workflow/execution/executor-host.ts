@@ -2,9 +2,12 @@
 
 import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
+import type { StepWrapper } from "../../api/interceptors.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "./executor.ts";
+import type { RunMetadata } from "./function-call.ts";
 import type { GraphEventSink } from "./graph-host.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 import type { RunProgress } from "./run-progress.ts";
@@ -21,6 +24,8 @@ export interface ExecutorSettings {
   readonly verifyDeterminism: "always" | "sampled" | "off";
   /** @defaultValue none */
   readonly interceptStep?: StepInterceptor | undefined;
+  /** The application's interceptors of steps. @defaultValue none */
+  readonly wrapStep?: StepWrapper | undefined;
   /** Maximum concurrent executions of each graph node without a queue. @defaultValue no limit */
   readonly graphNodeConcurrency?: number | undefined;
   /** Receives the events of graph nodes. @defaultValue none */
@@ -62,6 +67,8 @@ export interface ExecutorHost {
   mismatched(executor: RunExecutor, mismatch: DeterminismMismatch): void;
   /** Reports the trace context of the run's start. Hosts that run no steps do not need it. */
   traced?(executor: RunExecutor, trace: string): void;
+  /** Reports the run's metadata. Hosts that run no steps do not need it. */
+  metadataSet?(executor: RunExecutor, metadata: RunMetadata): void;
   /** The logger of a run, before LiveLogger gates it. */
   loggerOf(executor: RunExecutor): Logger;
   /** True while a step's function of this run is running on this node. */
@@ -105,16 +112,29 @@ export interface ExecutorOptions {
 
 /**
  * Returns the function to run instead of a step's own. Called once for each step operation that is created. Test runtimes use it to count
- * and replace steps.
+ * and replace steps. `wrap` applies the application's interceptors.
  */
-export type StepInterceptor = (stepName: string, fn: StepFn<unknown>) => StepFn<unknown>;
+export type StepInterceptor = (
+  stepName: string,
+  fn: StepFn<unknown>,
+  wrap: StepWrapper,
+) => StepFn<unknown>;
 
-/** Applies the interceptor, if there is one, to a step. Returns other operations unchanged. */
+const UNWRAPPED: StepWrapper = (fn) => fn;
+
+/** Applies the interceptors to a step. Returns other operations unchanged. */
 export function intercepted(
   options: OperationOptions,
-  interceptStep: StepInterceptor,
+  { settings, run }: RunExecutor,
 ): OperationOptions {
   const { work, name } = options;
   if (work.type !== "step") return options;
-  return { ...options, work: { ...work, fn: interceptStep(name, work.fn) } };
+  const { interceptStep, wrapStep = UNWRAPPED } = settings;
+  // The steps of a schedule are not the application's code.
+  const isExempt = work.isGraphNode === true || run.workflowName === SCHEDULE_WORKFLOW;
+  const wrap = isExempt ? UNWRAPPED : wrapStep;
+  return {
+    ...options,
+    work: { ...work, fn: interceptStep?.(name, work.fn, wrap) ?? wrap(work.fn) },
+  };
 }

@@ -27,7 +27,7 @@ import {
   intercepted,
 } from "./executor-host.ts";
 import type { ForkMemory } from "./fork-memory.ts";
-import { FunctionCall } from "./function-call.ts";
+import { FunctionCall, type RunMetadata } from "./function-call.ts";
 import { GraphHost } from "./graph-host.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
@@ -376,6 +376,12 @@ export class RunExecutor implements TurnTaker {
     this.#host.traced?.(this, trace);
   }
 
+  /** Sets the metadata for the run's function and its steps. */
+  setMetadata(metadata: RunMetadata): void {
+    this.call.metadata = metadata;
+    this.#host.metadataSet?.(this, metadata);
+  }
+
   /** Called when a Resume is consumed. */
   resumed(): void {
     // A Cancel resumes its run, and must reach the held steps before they start.
@@ -471,8 +477,8 @@ export class RunExecutor implements TurnTaker {
 
   /** Creates an operation. In a cancelled scope it is rejected at once. While the run only cleans up, any other never settles. */
   create(options: OperationOptions): Operation {
-    const { interceptStep } = this.settings;
-    const chosen = interceptStep === undefined ? options : intercepted(options, interceptStep);
+    const { interceptStep, wrapStep } = this.settings;
+    const chosen = (interceptStep ?? wrapStep) === undefined ? options : intercepted(options, this);
     const operation = new Operation(this.fork?.creating(chosen) ?? chosen, this.consumedThrough);
     if (this.#halted) return operation;
     if (this.call.isCleaningUp && !this.cleanUp.admits(operation)) return operation;

@@ -6,7 +6,10 @@
  * Invariants: the function is called at most once, and the first end counts. Until the end is in the state, a signal may still arrive and
  * call its handler; the run then ends when that handler has.
  */
+
 import type { AnyWorkflowFn } from "../../api/definition.ts";
+import type { Metadata } from "../../api/description.ts";
+import { decodeMetadata } from "../../api/metadata.ts";
 import { withOrderAdvice } from "../../api/parameter-order.ts";
 import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
 import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/command.ts";
@@ -36,8 +39,18 @@ export const NO_MORE_SIGNALS_KEY = "signal#0";
 const NO_LIMITS: HistoryLimits = { historyEventsMax: 0, historyBytesMax: 0 };
 const NO_SEEDS: readonly EarlierSeed[] = [];
 
+/** The metadata of a run that has some. */
+export interface RunMetadata {
+  /** The metadata of its start, which other runs inherit. */
+  readonly own: Metadata | undefined;
+  /** The metadata that its code reads. In a graph it includes that of the input. */
+  readonly shown: Metadata;
+}
+
 /** The function of one run on this node. */
 export class FunctionCall {
+  /** Set when the function is called; undefined if the run has no metadata. */
+  metadata: RunMetadata | undefined = undefined;
   readonly #executor: RunExecutor;
   readonly #fn: AnyWorkflowFn;
   readonly #root: Scope;
@@ -173,6 +186,10 @@ export class FunctionCall {
     const input = decodePayload(start.input, "input");
     this.#isCalled = true;
     if (start.trace !== undefined) this.#executor.traced(start.trace);
+    if (start.metadata !== undefined) {
+      const own = decodeMetadata(start.metadata);
+      this.#executor.setMetadata({ own, shown: own });
+    }
     // An async function does not throw synchronously, and its promise is native.
     this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
   }

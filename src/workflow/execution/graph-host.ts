@@ -5,7 +5,9 @@
  * Invariants: nothing that is local to this node decides which operations a graph creates. No event is emitted twice in one process,
  * however often the run is replayed, and none for history that this node had before it loaded the run.
  */
+
 import type { StepFn, StepOptions } from "../../api/context.ts";
+import type { Metadata } from "../../api/description.ts";
 import type { GraphNodeEvents } from "../../api/events.ts";
 import { CancelledError, SagaFailedError } from "../../errors/index.ts";
 import { INHERITED_CHILD_PREFIX } from "../../model/command.ts";
@@ -100,10 +102,24 @@ export class GraphHost {
     options: StepOptions | undefined,
     isUndoable: boolean,
   ): Promise<T> {
-    const plain = this.#executor.steps.work("ctx.step", fn, options);
+    const { steps, settings } = this.#executor;
+    let plain = steps.work("ctx.step", fn, options);
+    if (settings.wrapStep !== undefined) plain = { ...plain, isGraphNode: true };
     const work =
       isUndoable && this.#cleanUp !== null ? { ...plain, inSaga: "undoable" as const } : plain;
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
+  }
+
+  /** Applies the application's interceptors to the function of a node. */
+  wrap(fn: StepFn<unknown>): StepFn<unknown> {
+    return this.#executor.settings.wrapStep?.(fn) ?? fn;
+  }
+
+  /** Shows the metadata of the graph's input over that of the run. */
+  showMetadata(metadata: Metadata): void {
+    if (Object.keys(metadata).length === 0) return;
+    const own = this.#executor.call.metadata?.own;
+    this.#executor.setMetadata({ own, shown: Object.freeze({ ...own, ...metadata }) });
   }
 
   /** Continues the graph as a new run, and returns the error that ends the function. @throws {PayloadTooLargeError} */

@@ -44,6 +44,8 @@ export interface StepWork {
   readonly mayHaveRun?: boolean | undefined;
   /** Set for the steps of a saga. `undoable`: it has a compensation, which needs its result. */
   readonly inSaga?: "undoable" | "plain" | undefined;
+  /** Its function applies the interceptors itself, so that they see what the node returns. */
+  readonly isGraphNode?: true | undefined;
 }
 
 /** Placement, timeouts and retry policy, shared by the steps that have the same options. Durations are in ms, null for none. */

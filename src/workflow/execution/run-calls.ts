@@ -60,6 +60,7 @@ const START_KEYS = [
   "startDelay",
   "attributes",
   "memo",
+  "metadata",
   "queueKey",
   "priority",
 ];
@@ -252,7 +253,7 @@ function startWork(
   const details = typeof definition === "string" ? undefined : detailsOf(definition, field);
   if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
   const { payloadBytesMax: limitBytes } = executor.settings;
-  const choices = startChoices(options, limitBytes);
+  const choices = startChoices(options, limitBytes, executor.call.metadata?.own);
   const given = encodedNow(input, { field: "input", limitBytes });
   const signal = signalNow(options.signal, { field, limitBytes });
   const prepare = async ({ run, key, host, knownLevel }: SendOrigin): Promise<RunStart> => {

@@ -1,4 +1,5 @@
 /** RunContext is the `ctx` of a workflow function, one per scope. It turns calls into operations. */
+
 import type { AttributeChanges } from "../../api/attributes.ts";
 import type {
   ReplicatedVar,
@@ -8,7 +9,9 @@ import type {
   StepOptions,
 } from "../../api/context.ts";
 import type { AnyWorkflow, InputOf, OutputOf, SignalsOf } from "../../api/definition.ts";
+import type { Metadata } from "../../api/description.ts";
 import type { None } from "../../api/messages.ts";
+import { NO_METADATA } from "../../api/metadata.ts";
 import { describeValue } from "../../api/options.ts";
 import type {
   ChildOptions,
@@ -81,6 +84,10 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   get logger(): Logger {
     return this.#executor.logger;
+  }
+
+  get metadata(): Metadata {
+    return this.#executor.call.metadata?.shown ?? NO_METADATA;
   }
 
   get history(): RunHistory {

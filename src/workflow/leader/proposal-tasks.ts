@@ -3,9 +3,14 @@
  * have no retry policy.
  */
 
-import { RaftworkError } from "../../errors/index.ts";
-import type { Command, RunStart, SentCall } from "../../model/command.ts";
-import { KNOWN_AT_LEVEL, TRACE_LEVEL } from "../../model/command-levels.ts";
+import { RaftworkError, UpgradeInProgressError } from "../../errors/index.ts";
+import { type Command, encodeCommand, type RunStart, type SentCall } from "../../model/command.ts";
+import {
+  KNOWN_AT_LEVEL,
+  levelOfPayloads,
+  PAYLOAD_LEVEL,
+  TRACE_LEVEL,
+} from "../../model/command-levels.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
@@ -208,7 +213,11 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     const { sends: host, knownLevel } = this.host;
     this.#work.prepare({ run, key, host, knownLevel }).then(
       (call) => {
-        this.#setCommand(this.#sendOf(call));
+        // Waiting here, and not among the proposals, keeps the order of the run's calls.
+        if (knownLevel < PAYLOAD_LEVEL && levelOfPayloads(encodeCommand(call)) > knownLevel) {
+          const levels = { commandLevel: PAYLOAD_LEVEL, knownLevel };
+          this.#prepareFailed(new UpgradeInProgressError({ call: key, ...levels }), true);
+        } else this.#setCommand(this.#sendOf(call));
       },
       (error: unknown) => {
         this.#prepareFailed(error);
@@ -217,10 +226,9 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   }
 
   /** An error that may pass, such as that of a node which is restarting, is not a result: the call waits until its scope is cancelled. */
-  #prepareFailed(error: unknown): void {
+  #prepareFailed(error: unknown, retries = this.#work.retries): void {
     const { key, scope } = this.operation;
-    const mayPass =
-      this.#work.retries === true && isInstance(error, RaftworkError) && error.retryable;
+    const mayPass = retries === true && isInstance(error, RaftworkError) && error.retryable;
     if (!mayPass || this.isOver || scope.cancelledBy !== null) {
       const failure = failureOf((mayPass ? scope.cancelledBy : null) ?? error);
       this.#setCommand({

@@ -256,8 +256,9 @@ class NextStarts {
     const { registry, payloadBytesMax: limitBytes, historyLimits } = this.#options;
     const { workflowId, workflowName } = run;
     const { workflowVersion, input: given } = ending;
+    const first = this.#startOf(run);
     const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
-      this.#startOf(run);
+      first;
     const held = run.pending(QUEUE_SLOT_KEY)?.place;
     const place = held ?? formerPlace;
     const definition = registry.get(workflowName, workflowVersion);
@@ -288,6 +289,7 @@ class NextStarts {
         runTimeoutMs,
         attributes,
         memo,
+        metadata: first.metadata,
         retentionMs,
         scheduledTime,
         place: waits ? { key: "", priority: 0, ...place, queue } : undefined,

@@ -3,10 +3,12 @@
  *
  * A suspended run has no slot, because there may be a million of them.
  */
+
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "../execution/executor.ts";
+import type { RunMetadata } from "../execution/function-call.ts";
 import { RunProgress } from "../execution/run-progress.ts";
 import type { EvictedStep } from "./backlog.ts";
 import type { Task } from "./task.ts";
@@ -36,6 +38,8 @@ export class RunSlot {
   closures = 0;
   /** Trace context of the run's start, if it has one. Set when its function is called. */
   trace: string | undefined = undefined;
+  /** The run's metadata, if it has some. Set when its function is called. */
+  metadata: RunMetadata | undefined = undefined;
   /** The eviction sweep in which the run was last active. */
   activeAt = 0;
   /** Size that the cache accounts for the run; null while it is out of memory. */

@@ -179,6 +179,7 @@ const start: fc.Arbitrary<RunStart> = fc.record(
     debounceMs: some,
     debounceMaxMs: some,
     debounceKey: fc.constantFrom("acme", "é"),
+    metadata: fc.constant(Uint8Array.from(Buffer.from('\0{"raftwork:metadata":{"a":"b"}}'))),
     trace: fc.constantFrom(
       `{"traceparent":"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}`,
     ),
