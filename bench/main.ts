@@ -6,6 +6,7 @@ import { measureBackup } from "./backup.ts";
 import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
 import { measureDashboard } from "./dashboard.ts";
+import { measureDeleting } from "./deleting.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
@@ -31,6 +32,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --history 10000                             a run with that many steps
   --sleepers 100000                           that many sleeping runs
   --runs 100000                               listing that many runs
+  --deleting 10000                            deleting that many runs
   --queued 100000                             that many runs in a queue
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
   --opening 10000                             opening a node with that many runs
@@ -64,6 +66,7 @@ const { values, positionals } = parseArgs({
     sleepers: { type: "string" },
     runs: { type: "string" },
     queued: { type: "string" },
+    deleting: { type: "string" },
     backlog: { type: "string" },
     opening: { type: "string" },
     loading: { type: "string" },
@@ -137,6 +140,7 @@ const SIZED = [
   { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
   { option: "runs", min: 1000, measure: measureListing },
+  { option: "deleting", min: 1, measure: measureDeleting },
   { option: "queued", min: 2, measure: measureQueued },
   {
     option: "backlog",

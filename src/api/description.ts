@@ -22,7 +22,7 @@ export type RunStatus =
 /**
  * Why a run needs attention.
  *
- * - `failed`: it has failed, and no later run of its workflow id has started.
+ * - `failed`: it has failed, was not dismissed, and no later run of its workflow id has started.
  * - `definition`: no node has its workflow registered.
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
@@ -54,8 +54,10 @@ export interface RunSummary {
   readonly pauseReason: string | null;
   /** Why the run needs attention; null if it does not. */
   readonly needsLook: LookReason | null;
-  /** Name and message of the original error behind `needsLook`, without wrapper errors. Null if nothing is wrong. */
+  /** Name and message of the original error behind `needsLook` or `dismissal`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
+  /** When a failed run was dismissed, and the reason, which may be empty. Absent for all other runs. */
+  readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
   readonly startedAt: number;
   /** Time at which the run ended; null while it is open. */
   readonly closedAt: number | null;

@@ -188,6 +188,22 @@ export class RunHandle {
     await this.#dependencies.service.retry(this.#target, this.#bounds("retry", given));
   }
 
+  async delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void> {
+    const known = ["children", "callTimeout", "abortSignal"];
+    const checked = optionsObject("delete", options, { known });
+    const children = checkFlag("delete.children", checked.children);
+    await this.#dependencies.service.delete(
+      this.#target,
+      children,
+      this.#bounds("delete", checked),
+    );
+  }
+
+  async dismiss(options?: EndOptions): Promise<void> {
+    const { reason, bounds } = this.#endOptions("dismiss", options);
+    await this.#dependencies.service.dismiss(this.#target, reason, bounds);
+  }
+
   async fork(options?: ForkOptions): Promise<RunHandle> {
     const given = forkOptions(options);
     const bounds = this.#bounds("fork", given);
@@ -289,7 +305,7 @@ export class RunHandle {
   }
 
   #endOptions(
-    call: "cancel" | "terminate" | "pause",
+    call: "cancel" | "terminate" | "pause" | "dismiss",
     options: EndOptions | undefined,
   ): { reason: string; bounds: ReturnType<typeof callBounds> } {
     const given = optionsObject(call, options, {

@@ -349,6 +349,30 @@ export interface WorkflowRun<
    */
   fork(options?: ForkOptions): Promise<WorkflowRun<Output, S, Q, U>>;
   /**
+   * Deletes an ended run with its history, streams and attributes, whatever its `retention`. A handle without a `runNumber` deletes all
+   * runs of the workflow id, which is then free. With `children`, the run's children and theirs are deleted too.
+   * @throws {RunNotEndedError} if one of these runs is open; nothing was deleted.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   *
+   * @example
+   * ```ts
+   * await run.delete({ children: true });
+   * ```
+   */
+  delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void>;
+  /**
+   * Marks a failed run as needing no attention. It is kept, and can still be forked. Does nothing if the run has ended in another way or
+   * is already dismissed.
+   * @throws {RunNotEndedError} if the run is open.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   *
+   * @example
+   * ```ts
+   * await run.dismiss({ reason: "the file is corrupt" });
+   * ```
+   */
+  dismiss(options?: { reason?: string | undefined } & CallOptions): Promise<void>;
+  /**
    * Describes the run: its status, its pending operations and its variables.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *

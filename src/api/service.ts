@@ -249,6 +249,10 @@ export interface WorkflowService {
   pause(target: RunTarget, reason: string, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   resume(target: RunTarget, bounds: CallBounds): Promise<void>;
+  /** @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
+  delete(target: RunTarget, children: boolean, bounds: CallBounds): Promise<void>;
+  /** @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
+  dismiss(target: RunTarget, reason: string, bounds: CallBounds): Promise<void>;
   /** Resolves with the encoded result. @throws {WorkflowNotFoundError} @throws {HandlerNotFoundError} @throws {QueryFailedError} */
   query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array>;
   /**

@@ -1,4 +1,4 @@
-/** `raftwork causes`, `raftwork` alone in a terminal, and `fork --cause` and `retry --cause`. */
+/** `raftwork causes`, `raftwork` alone in a terminal, and the commands that take `--cause`. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { CausesAnswer } from "../server/answers.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
@@ -75,15 +75,17 @@ export async function overview(): Promise<boolean> {
   return true;
 }
 
-/** Has the node fork or retry all runs of a cause, and waits until it has handled each. @throws {CommandError} */
+/** Has the node apply an action to all runs of a cause, and waits until it has handled each. @throws {CommandError} */
 export async function repairCause(
   action: BulkAnswer["do"],
-  flags: ServerFlags & OutputFlags & Pick<BulkRequest, "children"> & { readonly cause: string },
+  flags: ServerFlags &
+    OutputFlags &
+    Pick<BulkRequest, "children" | "reason"> & { readonly cause: string },
 ): Promise<void> {
-  const { cause, children } = flags;
+  const { cause, children, reason } = flags;
   const client = await ApiClient.open(flags);
   let bulk = await client.request<BulkAnswer>("/bulk", {
-    body: { filter: { cause }, do: action, children },
+    body: { filter: { cause }, do: action, children, reason },
   });
   if (bulk.matched === 0) {
     throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);
@@ -126,5 +128,6 @@ function causeLines(all: readonly CauseAnswer[], screen: Screen): string[] {
 
 function bulkLine(bulk: BulkAnswer): string {
   const again = bulk.failedAgain > 0 ? [`${bulk.failedAgain} failed again`] : [];
-  return `${bulkTitle(bulk)}: ${[...bulkOutcomes(bulk), ...again].join(", ")}`;
+  const outcomes = [...bulkOutcomes(bulk), ...again].join(", ");
+  return outcomes === "" ? bulkTitle(bulk) : `${bulkTitle(bulk)}: ${outcomes}`;
 }

@@ -1,5 +1,6 @@
-/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `fork` and `rerun`: commands that change runs. */
+/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
+import type { BulkRequest } from "../view/causes.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
 import { repairCause } from "./causes.ts";
@@ -13,16 +14,17 @@ import { oneLine } from "./table.ts";
 export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly reason?: string | undefined;
-  /** Only for `fork` and `retry`, instead of workflow ids. */
+  /** Only for `fork`, `retry`, `dismiss` and `delete`, instead of workflow ids. */
   readonly cause?: string | undefined;
-  /** Only for `fork`. */
-  readonly children?: ForkRunRequest["children"];
+  /** A choice for `fork`, a switch for `delete`. */
+  readonly children?: ForkRunRequest["children"] | true;
   /** Only for `fork` and `rerun`. */
   readonly workflowVersion?: string | undefined;
 }
 
 /** Flags of `fork`. */
 export interface ForkFlags extends ChangeFlags {
+  readonly children?: ForkRunRequest["children"];
   readonly from?: string | undefined;
   readonly input?: string | undefined;
   readonly id?: string | undefined;
@@ -37,6 +39,8 @@ const DONE = {
   pause: "paused",
   resume: "resumed",
   retry: "retry requested",
+  dismiss: "dismissed",
+  delete: "deleted",
 } as const;
 
 /** Name of a command, which is also the last segment of its API path. */
@@ -48,9 +52,10 @@ export async function change(
   workflowIds: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  if (what === "retry" && (await repairedCause(what, workflowIds, flags))) return;
-  const { run, reason, json, quiet } = flags;
-  const body = reason === undefined ? {} : { reason };
+  const takesCause = what === "retry" || what === "dismiss" || what === "delete";
+  if (takesCause && (await repairedCause(what, workflowIds, flags))) return;
+  const { run, reason, children, json, quiet } = flags;
+  const body = { reason, children };
   await forEach(workflowIds, flags, async (client, workflowId) => {
     await client.request(runPath(workflowId, what), { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
@@ -86,16 +91,21 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
 
 /** With `--cause`, repairs its runs and returns true. @throws {CommandError} unless there is either a cause or a workflow id. */
 async function repairedCause(
-  action: "fork" | "retry",
+  action: BulkRequest["do"],
   workflowIds: readonly string[],
-  { cause, ...flags }: ChangeFlags,
+  { cause, children, ...flags }: ChangeFlags,
 ): Promise<boolean> {
   if ((cause === undefined) === (workflowIds.length === 0)) {
     const found = cause === undefined ? "neither" : "both";
     throw new CommandError(`Expected workflow ids or --cause, found ${found}`, EXIT.usage);
   }
-  if (cause !== undefined) await repairCause(action, { ...flags, cause });
-  return cause !== undefined;
+  if (cause === undefined) return false;
+  await repairCause(action, {
+    ...flags,
+    cause,
+    children: children === true ? undefined : children,
+  });
+  return true;
 }
 
 function versionOf({ workflowVersion }: ChangeFlags): number | undefined {

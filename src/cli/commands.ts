@@ -271,6 +271,8 @@ const CHANGES: ReadonlyArray<readonly [Change, string]> = [
   ["pause", "pause runs"],
   ["resume", "resume paused runs"],
   ["retry", "immediately retry blocked runs, and steps that wait for their next attempt"],
+  ["dismiss", "mark failed runs as needing no attention, and keep them"],
+  ["delete", "delete ended runs; without --run, all runs of each id"],
 ];
 
 function causeOption(description: string): Option {
@@ -280,10 +282,14 @@ function causeOption(description: string): Option {
 
 function addChanges(raftwork: Command): void {
   for (const [what, description] of CHANGES) {
-    const ids = what === "retry" ? "[id...]" : "<id...>";
+    const takesCause = what === "retry" || what === "dismiss" || what === "delete";
+    const ids = takesCause ? "[id...]" : "<id...>";
     const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
-    if (what === "retry") command.addOption(causeOption("retry all runs of a cause"));
-    if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
+    if (takesCause) command.addOption(causeOption(`${what} all runs of a cause`));
+    if (what === "delete") {
+      const children = new Option("--children", "delete their children too, at any depth");
+      command.addOption(children.conflicts("cause"));
+    } else if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
     command
       .option("-q, --quiet", "print ids only")
       .action(async (ids: readonly string[], flags: ChangeFlags) => {

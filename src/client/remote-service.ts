@@ -176,6 +176,14 @@ export class RemoteService implements api.WorkflowService {
     return this.#change({ ...runCall(target, "retry"), body: {} }, bounds);
   }
 
+  delete(target: api.RunTarget, children: boolean, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "delete"), body: { children } }, bounds);
+  }
+
+  dismiss(target: api.RunTarget, reason: string, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "dismiss"), body: { reason } }, bounds);
+  }
+
   async query(
     target: api.RunTarget,
     request: api.QueryRequest,
@@ -462,7 +470,8 @@ function summaryOf(row: http.RunRow, leaderNodeId: string | null): RunSummary {
   const run = { workflowId, runNumber, workflowName, workflowVersion, status, waitingFor };
   const trouble = { pausedAt, pauseReason, needsLook, rootCause };
   const extent = { startedAt, closedAt, historyLength, historyBytes };
-  return { ...run, ...trouble, ...extent, group: GROUP, leaderNodeId };
+  const dismissed = row.dismissal && { dismissal: row.dismissal };
+  return { ...run, ...trouble, ...dismissed, ...extent, group: GROUP, leaderNodeId };
 }
 
 /** Returns the payload of a value. A hidden value must not pass for undefined. @throws {RoleTooLowError} */

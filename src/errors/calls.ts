@@ -297,6 +297,21 @@ export class RunEndedError extends RaftworkError {
   }
 }
 
+/** The call needs a run that has ended, and found an open one. It changed nothing. */
+export class RunNotEndedError extends RaftworkError {
+  readonly code = "ERR_RUN_NOT_ENDED";
+  readonly retryable = false;
+  /** Id of the open run, which may be a child. */
+  readonly workflowId: string;
+
+  constructor({ workflowId, call }: { workflowId: string; call: string }) {
+    super(
+      `Expected an ended run of workflow ${JSON.stringify(workflowId)} for ${call}, found one that is running: cancel or terminate it first`,
+    );
+    this.workflowId = workflowId;
+  }
+}
+
 /** The wait timed out. The run continues. */
 export class WaitTimeoutError extends RaftworkError {
   readonly code = "ERR_WAIT_TIMEOUT";

@@ -160,9 +160,9 @@ export interface RunEndedEffect {
   readonly event: RunEvent;
 }
 
-/** Ended runs were deleted. */
+/** Ended runs were deleted or dismissed. */
 export interface RetiredEffect {
-  readonly type: "retired";
+  readonly type: "retired" | "dismissed";
   readonly runs: readonly RunName[];
 }
 

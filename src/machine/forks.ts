@@ -13,6 +13,7 @@ import {
   decodeHistoryRecord,
   decodeRequestRecord,
   encodeRunRecord,
+  isOpenFailure,
   unpackHistory,
 } from "../model/run-record.ts";
 import { historyKey, type RunName, requestKey, runKey } from "../model/state-keys.ts";
@@ -70,7 +71,7 @@ export function startFork(
   changes: BatchChanges,
 ): MachineRun {
   // Forking the run acknowledges the failure.
-  if (newest?.status === "failed") changes.runs.troubled.failed -= 1;
+  if (isOpenFailure(newest)) changes.runs.troubled.failed -= 1;
   const run = new Fork(command, source, changes).createRun(head);
   noteFork(source, run, changes);
   return run;

@@ -65,7 +65,7 @@ import { applyToRun, isOwn } from "./own-commands.ts";
 import type { Queues } from "./queues.ts";
 import { applyAdmit, applyQueueSet } from "./queues.ts";
 import { type RequestName, type RequestRef, requestResult } from "./requests.ts";
-import { applyRetire } from "./retention.ts";
+import { applyDelete, applyDismiss, applyRetire } from "./retention.ts";
 import type { Entry } from "./run-events.ts";
 import {
   findRun,
@@ -181,6 +181,11 @@ export class Machine {
   /** In-memory state of the queues, for loading and reading. */
   get queues(): Queues {
     return this.#runs.queues;
+  }
+
+  /** Number of runs with a retention of their own that callers have deleted since the load. */
+  get deletedEarly(): number {
+    return this.#runs.deletedEarly;
   }
 
   get activeRunCount(): number {
@@ -326,6 +331,10 @@ export class Machine {
         return this.#release(changes);
       case "EnvironmentSet":
         return this.#setEnvironment(command, changes);
+      case "RunDelete":
+        return applyDelete(command, changes);
+      case "RunDismiss":
+        return applyDismiss(command, changes);
       case "Retire":
         return applyRetire(command, changes);
       case "MemberJoin":

@@ -53,12 +53,16 @@ import { applyStart, continueAsNew } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
 
 /** A command issued by a run. It applies only while that run is active. */
-type OwnCommand = Exclude<Extract<Command, RunRef>, RunStart>;
+type OwnCommand = Exclude<
+  Extract<Command, RunRef>,
+  RunStart | { readonly type: "RunDelete" | "RunDismiss" }
+>;
 
 /** A type guard, so that no new entry is allocated: this is called for every checkpoint. */
 export function isOwn(entry: Entry): entry is Entry<OwnCommand> {
   const { command } = entry;
-  return "runId" in command && command.type !== "RunStart";
+  const { type } = command;
+  return "runId" in command && type !== "RunStart" && type !== "RunDelete" && type !== "RunDismiss";
 }
 
 /** Applies a command to the active run that it names. */

@@ -29,6 +29,8 @@ export const REQUEST_KINDS = {
   Pause: "pause",
   Resume: "resume",
   QueueSet: "queue",
+  RunDelete: "delete",
+  RunDismiss: "dismiss",
 } as const;
 
 /** Identifies a request: its workflow id and request id. */

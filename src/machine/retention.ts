@@ -17,7 +17,14 @@
  * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
  * parts, and the run record stores where the next part starts.
  */
-import type { HeldRequests, Retire, RetiredRequest, RetiredRun } from "../model/command.ts";
+import type {
+  HeldRequests,
+  Retire,
+  RetiredRequest,
+  RetiredRun,
+  RunDelete,
+  RunDismiss,
+} from "../model/command.ts";
 import {
   DEDUPE_WINDOW_MS,
   FOREVER_MS,
@@ -31,11 +38,13 @@ import {
   decodeRunRecord,
   encodeHead,
   encodeRunRecord,
+  isOpenFailure,
   RUN_FLAGS,
   type RunRecord,
 } from "../model/run-record.ts";
 import {
   closedBefore,
+  dismissalKey,
   expiresBefore,
   headKey,
   heldOf,
@@ -55,7 +64,7 @@ import { invariant, unreachable } from "../util/assert.ts";
 import { forgetAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { forgetRequest } from "./requests.ts";
+import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./requests.ts";
 import { endedKey } from "./run-events.ts";
 import { readHead } from "./run-view.ts";
 import { forgetStreams, type RowsLeft, rowsOfOneRetire } from "./streams.ts";
@@ -259,6 +268,68 @@ export function applyRetire(
   return APPLIED;
 }
 
+/** History rows that one RunDelete deletes. Fewer than a Retire, because several may be in one batch. */
+const DELETE_ROWS_MAX = 512;
+
+/** Deletes the next part of a run. Whatever remains has expired, so retention finishes the work if the caller does not. */
+export function applyDelete(command: RunDelete, changes: BatchChanges): CommandResult {
+  const run = nameOf(command);
+  const record = endedRecord(command, changes);
+  if (record !== undefined) {
+    if (record.retentionMs !== null) changes.runs.deletedEarly += 1;
+    const expired = { ...record, retentionMs: 1 };
+    changes.remove(endedKey(run, record));
+    changes.put(endedKey(run, expired), NO_VALUE);
+    changes.putReadable(runKey(run), encodeRunRecord(expired));
+    retireHeld({ ...command, requestIds: command.held }, changes);
+    const { firstSeq: fromSeq } = record;
+    const part = { ...command, fromSeq, throughSeq: fromSeq + DELETE_ROWS_MAX - 1 };
+    if (command.holdsMore === true || !retireRun(part, rowsOfOneRetire(), changes)) return APPLIED;
+    changes.effects.push({ type: "retired", runs: [run] });
+  }
+  if (command.isLast === true) recordDone(command, changes);
+  return APPLIED;
+}
+
+/** Dismisses a failed run. The first dismissal stays. */
+export function applyDismiss(command: RunDismiss, changes: BatchChanges): CommandResult {
+  const run = nameOf(command);
+  const record = endedRecord(command, changes);
+  if (record !== undefined && isOpenFailure(record)) {
+    changes.putReadable(
+      runKey(run),
+      encodeRunRecord({ ...record, dismissedAt: changes.machineTime }),
+    );
+    changes.put(dismissalKey(run), new TextEncoder().encode(command.reason));
+    if (readHead(changes, run.workflowId).runNumber === run.runNumber)
+      changes.runs.troubled.failed -= 1;
+    changes.effects.push({ type: "dismissed", runs: [run] });
+  }
+  recordDone(command, changes);
+  return APPLIED;
+}
+
+/** Returns the record of the run that a call names; undefined if it is open or gone. */
+function endedRecord(
+  command: RunDelete | RunDismiss,
+  changes: BatchChanges,
+): (RunRecord & { readonly closedAt: number }) | undefined {
+  const record = readValue(changes, runKey(command), decodeRunRecord);
+  if (record === undefined || record.closedAt === null) return undefined;
+  return isSame(record.runId, command.runId) ? { ...record, closedAt: record.closedAt } : undefined;
+}
+
+/** Stores the request, so that a repeat does not reach a later run of the workflow id. */
+function recordDone(command: RunDelete | RunDismiss, changes: BatchChanges): void {
+  if (requestResult(command, changes) !== undefined) return;
+  const done = { kind: REQUEST_KINDS[command.type], outcome: "done", status: null } as const;
+  putRequest(
+    command,
+    { ...done, machineTime: changes.machineTime, runNumber: command.runNumber },
+    changes,
+  );
+}
+
 /** Returns true if this call deleted the last of the run. */
 function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): boolean {
   const record = readValue(changes, runKey(retired), decodeRunRecord);
@@ -291,12 +362,13 @@ function forget(
 ): void {
   changes.removeReadable(runKey(run));
   changes.remove(statusKey(run, record));
+  if (record.dismissedAt !== undefined) changes.remove(dismissalKey(run));
   changes.remove(endedKey(run, record));
   const { workflowId, runNumber } = run;
   const { startedAt, flags } = record;
   forgetAttributes({ workflowId, runNumber, startedAt, flags }, changes);
   const { runsKept, ...found } = readHead(changes, run.workflowId);
-  if (record.status === "failed" && run.runNumber === found.runNumber) {
+  if (isOpenFailure(record) && run.runNumber === found.runNumber) {
     changes.runs.troubled.failed -= 1;
   }
   const head = headKey(run.workflowId);

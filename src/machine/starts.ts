@@ -19,6 +19,7 @@ import {
   decodeHistoryRecord,
   decodeRequestRecord,
   encodeHead,
+  isOpenFailure,
   type RequestRecord,
   type WorkflowHead,
 } from "../model/run-record.ts";
@@ -110,7 +111,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   if (decision === "replace") replace(workflowId, changes);
   if (decision === "start" || decision === "replace") {
     // Starting the workflow again acknowledges the failure.
-    if (newest?.status === "failed") changes.runs.troubled.failed -= 1;
+    if (isOpenFailure(newest)) changes.runs.troubled.failed -= 1;
     const run = startRun(entry, { runNumber: newestNumber, runsKept }, changes);
     if (signal !== undefined) deliverFirstSignal(run, { ...command, signal }, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);

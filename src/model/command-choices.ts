@@ -56,4 +56,6 @@ export const CALL_KINDS: readonly RequestKind[] = [
   "resume",
   "fork",
   "queue",
+  "delete",
+  "dismiss",
 ];

@@ -18,6 +18,8 @@ export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   ...inLevel(2, [10, 11, 12, 13, 14, 17, 18, 22, 27, 28, 30, 31, 32, 33, 34, 35, 36]),
   // 37 ChildAdopt, 38 ClusterRelease.
   ...inLevel(3, [37, 38]),
+  // 42 RunDelete, 43 RunDismiss.
+  ...inLevel(4, [42, 43]),
   // 39 EnvironmentSet.
   ...inLevel(4, [39]),
 ]);

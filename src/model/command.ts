@@ -21,7 +21,13 @@ import {
 } from "./call-commands.ts";
 import { encodeCheckpoint } from "./checkpoint-wire.ts";
 import type { CommandForm, FormsOf } from "./command-form.ts";
-import { GROUP_FORMS, type MemberChange, type Retire } from "./group-commands.ts";
+import {
+  GROUP_FORMS,
+  type MemberChange,
+  type Retire,
+  type RunDelete,
+  type RunDismiss,
+} from "./group-commands.ts";
 import { type ClusterRelease, type EnvironmentSet, HOLD_FORMS } from "./hold.ts";
 import { encodeMessage } from "./message-writer.ts";
 import { type Admit, QUEUE_FORMS, type QueueSet } from "./queue-commands.ts";
@@ -156,6 +162,8 @@ export type Command =
   | ClusterRelease
   | EnvironmentSet
   | Retire
+  | RunDelete
+  | RunDismiss
   | MemberChange;
 
 /** Key of the run timeout. When this timer fires, the run ends as timed out. No user operation can have this key. */

@@ -1,4 +1,4 @@
-/** Commands that belong to no run, for retention and membership, and their encodings. */
+/** Commands that belong to no active run, for ended runs and membership, and their encodings. */
 
 import { raftwork } from "../gen/raftwork.js";
 import { commandForm, type FormsOf, tableForm } from "./command-form.ts";
@@ -43,6 +43,30 @@ export interface Retire {
   /** @defaultValue none */
   readonly held?: readonly HeldRequests[] | undefined;
 }
+
+/** A call on an ended run. The called node has resolved its target. */
+interface EndedRunCall extends Pick<RetiredRun, "workflowId" | "runNumber" | "runId"> {
+  readonly requestId: Uint8Array;
+}
+
+/** Deletes the next part of an ended run. The called node proposes it until the run is gone. */
+export interface RunDelete extends EndedRunCall {
+  readonly type: "RunDelete";
+  /** Ids of requests that the run holds. */
+  readonly held: readonly Uint8Array[];
+  /** The run holds further requests, so its history stays. @defaultValue false */
+  readonly holdsMore?: boolean | undefined;
+  /** The call is done when this run is gone. @defaultValue false */
+  readonly isLast?: boolean | undefined;
+}
+
+/** Marks a failed run as needing no attention. */
+export interface RunDismiss extends EndedRunCall {
+  readonly type: "RunDismiss";
+  readonly reason: string;
+}
+
+const ENDED_RUN_FIELDS = { workflowId: name, runNumber: uint64, runId: id, requestId: id };
 
 /** A node joins, reports a new address, or returns with an empty directory. */
 export interface MemberJoin {
@@ -154,7 +178,15 @@ function atMost<T>(limit: number, items: readonly T[] | null | undefined, field:
 }
 
 /** Encodings of the group commands, by type. */
-export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPublish> = {
+export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | MemberChange> = {
+  RunDelete: tableForm(42, "RunDelete", {
+    ...ENDED_RUN_FIELDS,
+    held: (wire, field) =>
+      atMost(RETIRE_REQUESTS_MAX, wire as unknown[], field).map((one) => id(one, field)),
+    holdsMore: optional(flag),
+    isLast: optional(flag),
+  }),
+  RunDismiss: tableForm(43, "RunDismiss", { ...ENDED_RUN_FIELDS, reason: text }),
   Retire: commandForm(23, "retire", {
     message: raftwork.Retire,
     toWire: ({ runs, requests, requestsBefore, held = [] }: Retire) => ({

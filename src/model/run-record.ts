@@ -66,6 +66,8 @@ export interface RunRecord {
   readonly pauseSeq: number | null;
   /** The newest run that was forked from it. @defaultValue none */
   readonly forkedTo?: RunName | undefined;
+  /** Machine time at which a failed run was dismissed. @defaultValue it was not */
+  readonly dismissedAt?: number | undefined;
   /** Keys of the steps whose recorded attempts had no outcome at its end. Only in runs of replay rules 2. @defaultValue none */
   readonly startedSteps?: readonly string[] | undefined;
 }
@@ -133,7 +135,9 @@ export type RequestKind =
   | "resume"
   /** Reserved. */
   | "fork"
-  | "queue";
+  | "queue"
+  | "delete"
+  | "dismiss";
 
 /** The first outcome of a request. */
 export interface RequestRecord {
@@ -191,6 +195,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     flags: record.flags || null,
     pauseSeq: record.pauseSeq,
     forkedTo: record.forkedTo ?? null,
+    dismissedAt: record.dismissedAt ?? null,
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
   });
 }
@@ -200,6 +205,7 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
   const wire = decodeWith("RunRecord", () => raftwork.RunRecord.decode(encoded));
   const status = choice(RUN_STATUSES, wire.status, "RunRecord.status");
   const isRunning = status === "running";
+  const dismissedAt = optionalUint64(wire.dismissedAt, "RunRecord.dismissedAt");
   return {
     runId: id(wire.runId, "RunRecord.runId"),
     workflowName: text(wire.workflowName, "RunRecord.workflowName"),
@@ -217,8 +223,16 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     flags: uint32(wire.flags, "RunRecord.flags"),
     pauseSeq: optionalUint64(wire.pauseSeq, "RunRecord.pauseSeq"),
     ...(wire.forkedTo ? { forkedTo: forkedToFromWire(wire.forkedTo) } : null),
+    ...(dismissedAt === null ? null : { dismissedAt }),
     ...(wire.startedSteps.length > 0 ? { startedSteps: wire.startedSteps } : null),
   };
+}
+
+/** True if a run counts as an open failure for as long as it is the newest of its workflow id. */
+export function isOpenFailure(
+  run: Pick<RunRecord, "status" | "dismissedAt"> | null | undefined,
+): boolean {
+  return run?.status === "failed" && run.dismissedAt === undefined;
 }
 
 function forkedToFromWire(wire: raftwork.ForkedRun.$Properties): RunName {

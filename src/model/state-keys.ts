@@ -22,6 +22,7 @@
  * requestTime/<machine time>/<workflow id>NUL<request id in hex>   requests by age; no value
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value
  * status/<status>0                                    fence after the runs of a status; no value
+ * dismissal/<workflow id>NUL<run number>              reason for which a failed run was dismissed, in UTF-8
  * attributes/<workflow id>NUL<run number>             attributes of a run
  * attribute/<name>NUL<value>NUL<started at>/<workflow id>NUL<run number>   runs by attribute and start; no value
  * closed/<closed at>/<workflow id>NUL<run number>     ended runs by their end; no value
@@ -82,6 +83,11 @@ export function allHeads(): KeyRange {
 /** Key of a run record. */
 export function runKey(run: RunName): string {
   return `run/${runPart(run)}`;
+}
+
+/** Key of the reason for which a run was dismissed. */
+export function dismissalKey(run: RunName): string {
+  return `dismissal/${runPart(run)}`;
 }
 
 /** Key of one history event, or of a whole history of which it is the last. */

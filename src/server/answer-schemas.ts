@@ -128,6 +128,7 @@ const rowEntries = {
     v.picklist(["failed", "definition", "blocked", "paused", "retrying", "schedule"]),
   ),
   rootCause: nullableText,
+  dismissal: v.optional(v.object({ at: v.number(), reason: v.string() })),
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
   match: v.optional(

@@ -1,5 +1,5 @@
 /**
- * Bulk operations: the node forks or retries all runs of a cause, and reports what became of them. An operation lives in this node's memory.
+ * Bulk operations: the node forks, retries, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
  * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
  */
 import { randomUUID } from "node:crypto";
@@ -21,6 +21,9 @@ const RETAINED_MAX = 20;
 interface Repaired extends RunName {
   readonly historyLength: number;
 }
+
+/** Outcomes in the audit log. The route alone does not say what was done to a run. */
+const OUTCOMES = { fork: "done", retry: "done", dismiss: "dismissed", delete: "deleted" } as const;
 
 type BulkCall = RouteCall<unknown, BulkRequest>;
 
@@ -101,23 +104,26 @@ export class BulkOperation {
       const { calls, reader } = node.core.group;
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
       const { needsLook, historyLength = 0 } = found ?? {};
-      const isFork = this.request.do === "fork";
-      const applies = isFork
-        ? needsLook === "failed" && !isLeftToParent(node, name)
-        : needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked";
+      const { do: action, children, reason } = this.request;
+      const applies =
+        action === "retry"
+          ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
+          : needsLook === "failed" && !(action === "fork" && isLeftToParent(node, name));
       if (!applies) {
         this.#counts.skipped += 1;
         return;
       }
       const run = client.runAt(name);
-      const next = isFork
-        ? await run.fork({ queued: true, children: this.request.children })
-        : await run.retry().then(() => run);
-      // A retry adds one event. A run that is blocked again adds none.
-      const length = isFork || needsLook === "blocked" ? 0 : historyLength + 1;
-      this.#open.add({ ...name, runNumber: next.runNumber ?? 0, historyLength: length });
+      if (action === "fork") {
+        const fork = await run.fork({ queued: true, children });
+        this.#open.add({ ...name, runNumber: fork.runNumber ?? 0, historyLength: 0 });
+      } else if (action === "retry") {
+        await run.retry();
+        // A retry adds one event. A run that is blocked again adds none.
+        this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
+      } else await (action === "dismiss" ? run.dismiss({ reason }) : run.delete());
       this.#counts.done += 1;
-      call.auditRun(workflowId, "done");
+      call.auditRun(workflowId, OUTCOMES[action]);
     } catch (error) {
       const isOurs = error instanceof RaftworkError;
       if (!isOurs) node.core.logger.error({ err: error, workflowId }, "a bulk operation failed");
@@ -149,7 +155,11 @@ export class BulkOperation {
         this.#failed.push({ ...one, startedAt: run.startedAt });
       }
     });
-    const failed = this.#failed.concat(failing);
+    const failed = [...failing];
+    await node.inSlices(this.#failed, (one) => {
+      const run = reader.findRun(one.workflowId, one.runNumber);
+      if (run?.startedAt === one.startedAt) failed.push(one);
+    });
     const { code = null, message = null } = this.#refusal ?? {};
     const answer = {
       id: this.id,

@@ -1,6 +1,7 @@
 /** Routes for causes, their runs, and bulk operations on them. */
 import * as v from "valibot";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { assertWellFormed } from "../model/names.ts";
 import { decodeCursor, encodeCursor } from "../model/run-listing.ts";
 import { runAt } from "../model/run-query.ts";
 import { runPosition } from "../model/state-keys.ts";
@@ -10,7 +11,7 @@ import { asOf as asOfSchema } from "./answer-schemas.ts";
 import type { CausesAnswer } from "./answers.ts";
 import type { BulkOperation } from "./bulk-operations.ts";
 import { firstOf, type ListedName } from "./causes.ts";
-import { RequestRefusedError } from "./errors.ts";
+import { RequestRefusedError, RoleTooLowError } from "./errors.ts";
 import { consistency } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 
@@ -24,15 +25,21 @@ export const causeId: v.GenericSchema<string> = v.pipe(
   v.regex(/^(other|[\da-f]{8}(-[\da-f]{8})?)$/, "Expected the id of a cause"),
 );
 
+const ACTIONS = ["fork", "retry", "dismiss", "delete"] as const;
 const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.strictObject({
     filter: v.strictObject({ cause: causeId }),
-    do: v.picklist(["fork", "retry"], "Expected fork or retry"),
+    do: v.picklist(ACTIONS, "Expected fork, retry, dismiss or delete"),
+    reason: v.optional(v.string()),
     children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
   }),
   v.check(
     (body) => body.do === "fork" || body.children === undefined,
     "Expected children only with fork",
+  ),
+  v.check(
+    (body) => body.do === "dismiss" || body.reason === undefined,
+    "Expected reason only with dismiss",
   ),
 );
 
@@ -41,7 +48,7 @@ const number = v.number();
 const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
   id: v.string(),
   nodeId: v.string(),
-  do: v.picklist(["fork", "retry"]),
+  do: v.picklist(ACTIONS),
   startedAt: number,
   matched: number,
   isOver: v.boolean(),
@@ -97,12 +104,16 @@ export const causeRoutes: readonly Route[] = [
     method: "POST",
     path: "/bulk",
     role: "operate",
-    summary: "Starts to fork all runs of a cause through their queues, or to retry them",
+    summary: "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause",
     idempotencyKey: "Id of the request: a repeat within 5 minutes changes no run a second time",
     body: bulkBody,
     answers: { 202: bulkAnswer },
     handle: async (call) => {
       const { node, view, body, caller } = call;
+      if (body.do === "delete" && caller.role !== "admin") {
+        throw new RoleTooLowError({ neededRole: "admin", role: caller.role });
+      }
+      if (body.reason) assertWellFormed(body.reason, "reason");
       if (view.areHidden && body.filter.cause.includes("-")) {
         const expected = "a caller who may see values, because this cause id depends on an error";
         throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });

@@ -12,6 +12,7 @@ import { listRequest } from "../api/list-request.ts";
 import type { ListAnswer } from "../api/service.ts";
 import type { Failure } from "../model/command.ts";
 import { readFields } from "../model/failure.ts";
+import { isOpenFailure } from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { compareUtf8 } from "../util/utf8-order.ts";
 import type { CauseAnswer } from "../view/causes.ts";
@@ -143,7 +144,6 @@ export class Causes {
   /** Brings the cache up to date and returns it. */
   async #failedRuns(): Promise<ReadonlyMap<string, Member>> {
     const node = this.#node;
-    const { reader } = node.core.group;
     const [failed, changed] = [this.#failed, this.#changed];
     if (this.#stopWatching === null) {
       this.#stopWatching = this.#watch();
@@ -156,13 +156,6 @@ export class Causes {
       if (run === null) failed.delete(workflowId);
       else failed.set(workflowId, run);
     });
-    // Watchers are not notified when retention deletes a run.
-    if (failed.size - changed.size > reader.countNeedsLook().failed) {
-      await node.inSlices(failed.values(), (run) => {
-        if (reader.findRun(run.workflowId, run.runNumber) === undefined)
-          failed.delete(run.workflowId);
-      });
-    }
     return failed;
   }
 
@@ -176,6 +169,8 @@ export class Causes {
       group.watchers.add({
         runStarted: ({ workflowId, startedAt }) =>
           note(workflowId, this.#failed.has(workflowId), startedAt),
+        endedRunChanged: ({ workflowId }) =>
+          note(workflowId, this.#failed.has(workflowId), this.#usedAt),
         runEnded: ({ run, status, event }) =>
           note(run.workflowId, status === "failed", event.machineTime),
       }),
@@ -220,7 +215,7 @@ export async function firstOf<T>(
 
 function failedMember({ core }: ServedNode, workflowId: string): Member | null {
   const run = core.group.reader.findRun(workflowId);
-  const end = run?.status === "failed" ? core.group.reader.lastCommand(run) : null;
+  const end = run !== undefined && isOpenFailure(run) ? core.group.reader.lastCommand(run) : null;
   if (run === undefined || end?.type !== "RunFail") return null;
   const chain: Failure[] = [];
   for (let one: Failure | null = end.failure; one !== null; one = one.cause) chain.push(one);

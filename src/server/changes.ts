@@ -102,6 +102,7 @@ export class ChangeFeed {
       runStarted: changed,
       eventAppended: changed,
       runBlocked: changed,
+      endedRunChanged: changed,
       runEnded: ({ run }) => {
         changed(run);
       },

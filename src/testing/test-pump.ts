@@ -198,6 +198,10 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
     signal: (target, request, bounds) =>
       during((service) => service.signal(target, request, bounds)),
     cancel: (target, reason, bounds) => during((service) => service.cancel(target, reason, bounds)),
+    delete: (target, children, bounds) =>
+      during((service) => service.delete(target, children, bounds)),
+    dismiss: (target, reason, bounds) =>
+      during((service) => service.dismiss(target, reason, bounds)),
     terminate: (target, reason, bounds) =>
       during((service) => service.terminate(target, reason, bounds)),
     pause: (target, reason, bounds) => during((service) => service.pause(target, reason, bounds)),

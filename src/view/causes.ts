@@ -24,7 +24,10 @@ export interface CauseAnswer {
 /** The body of `POST /bulk`. */
 export interface BulkRequest {
   readonly filter: { readonly cause: string };
-  readonly do: "fork" | "retry";
+  /** `delete` needs the role admin. */
+  readonly do: "fork" | "retry" | "dismiss" | "delete";
+  /** Only for `dismiss`. */
+  readonly reason?: string | undefined;
   /** Only for `fork`: "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
 }
@@ -40,7 +43,7 @@ export interface BulkAnswer {
   readonly matched: number;
   /** True once `done`, `skipped` and `refused` add up to `matched`. */
   readonly isOver: boolean;
-  /** Runs that were forked or retried. */
+  /** Runs for which the action succeeded. */
   readonly done: number;
   /** Runs to which the action does not apply, and children that their parent's fork starts again. */
   readonly skipped: number;
@@ -82,14 +85,21 @@ export function causeState({ reason, parents, count }: CauseAnswer): string {
 }
 
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */
-export function repairOf({ reason }: CauseAnswer): BulkAnswer["do"] | null {
+export function repairOf({ reason }: CauseAnswer): "fork" | "retry" | null {
   if (reason === "failed") return "fork";
   return reason === "retrying" || reason === "paused" || reason === "blocked" ? "retry" : null;
 }
 
+const VERBS = {
+  fork: ["Resuming", "Resumed"],
+  retry: ["Retrying", "Retried"],
+  dismiss: ["Dismissing", "Dismissed"],
+  delete: ["Deleting", "Deleted"],
+} as const;
+
 /** Returns a text such as `Resumed 80 runs`, or `Resuming 12 of 80 runs`. */
 export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): string {
-  const [during, after] = action === "fork" ? ["Resuming", "Resumed"] : ["Retrying", "Retried"];
+  const [during, after] = VERBS[action];
   const runs = (isOver ? done : matched) === 1 ? "run" : "runs";
   return isOver ? `${after} ${done} ${runs}` : `${during} ${done} of ${matched} ${runs}`;
 }
@@ -97,11 +107,13 @@ export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): st
 /** Returns texts such as `78 completed`. It leaves out the runs that failed again, because the page links to those. */
 export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
-  const skipReason = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
+  const isRepair = bulk.do === "fork" || bulk.do === "retry";
+  const notRepaired = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
+  const skipReason = isRepair ? notRepaired : "not failed";
   const counts = [
     [completed, "completed"],
     [running, "in progress"],
-    [done - completed - running - failedAgain, "ended otherwise"],
+    [isRepair ? done - completed - running - failedAgain : 0, "ended otherwise"],
     [skipped, `skipped (${skipReason})`],
     [refused, `refused (${refusal})`],
   ] as const;

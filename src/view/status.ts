@@ -19,7 +19,7 @@ export interface ShownOperation extends PendingOperation {
 /** The fields of a run that the sentence is built from. */
 export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
-    Partial<Pick<RunSummary, "needsLook">> {
+    Partial<Pick<RunSummary, "needsLook" | "dismissal">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly ShownOperation[];
   readonly approvals?: readonly { readonly toolName: string }[] | undefined;
@@ -73,6 +73,10 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
     case "completed":
       return { mark: "done", text: `Completed in ${length}`, cause: null };
     case "failed":
+      if (run.dismissal !== undefined) {
+        const why = run.dismissal.reason && `: ${run.dismissal.reason}`;
+        return { mark: "ended", text: `Failed after ${length}, dismissed${why}`, cause };
+      }
       return { mark: "failed", text: `Failed after ${length}`, cause };
     case "timedOut":
       return { mark: "failed", text: `Timed out after ${length}`, cause };

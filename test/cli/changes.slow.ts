@@ -144,3 +144,16 @@ test("bash completes commands and ids, also after a colon and when loaded twice"
   expect(await completed("raftwork describe onl")).toBe("only:71\n");
   expect(await completed("raftwork describe only:")).toBe("71\n");
 });
+
+test("runs are dismissed and deleted, by id and by cause", async () => {
+  isFixed = false;
+  const fail = (page: number) =>
+    served.runtime.runWorkflow(print, page, { workflowId: `p-${page}` });
+  await Promise.allSettled([1, 2, 3].map(fail));
+  const cause = "$(raftwork causes | tail -1 | cut -d' ' -f1)";
+  expect(await shell.run("raftwork dismiss p-1 --reason torn")).toBe("p-1  dismissed\n");
+  expect(await shell.run("raftwork describe p-1")).toContain(", dismissed: torn\n");
+  expect(await shell.run("raftwork delete p-2 --children")).toBe("p-2  deleted\n");
+  expect(await shell.run(`raftwork delete --cause ${cause}`)).toBe("Deleted 1 run\n");
+  expect(await shell.run("raftwork list -q")).toBe("p-1\n");
+});

@@ -228,6 +228,32 @@ const CHANGES: readonly Case[] = [
     after: ["RunStart,Terminate", "RunStart"],
   },
   {
+    name: "delete",
+    method: "delete",
+    routes: ["POST /runs/{id}/delete"],
+    before: "short",
+    call: (id) => client.getRun(id).delete(),
+    meanwhile: (workflowId) => node.runWorkflow(short, undefined, { workflowId }),
+  },
+  {
+    name: "dismiss",
+    method: "dismiss",
+    routes: ["POST /runs/{id}/dismiss"],
+    before: "broken",
+    call: (id) => client.getRun(id).dismiss(),
+    meanwhile: (id) =>
+      node
+        .getRun(id)
+        .fork()
+        .then(() => node.sleep("1s")),
+    read: async (id) => {
+      const { runs } = await node.listRuns({ workflowId: id });
+      await node.getRun(id).delete();
+      return runs.map(({ dismissal }) => dismissal !== undefined);
+    },
+    after: [false, true],
+  },
+  {
     name: "pause",
     method: "pause",
     routes: ["POST /runs/{id}/pause"],

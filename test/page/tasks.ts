@@ -74,6 +74,8 @@ export interface User {
 interface Task {
   /** Number of clicks that the task takes. */
   readonly clicks: number;
+  /** The task deletes the open run, so the browser reports that reading it has failed. */
+  readonly deletes?: true;
   /** The only width at which the gate does the task. @defaultValue both */
   readonly gateWidth?: 1440 | 390;
   /** Called before the page opens. May return where the task starts, such as `?run=company-acme`. */
@@ -84,7 +86,7 @@ interface Task {
 export function task(
   shop: Shop,
   name: string,
-  { clicks, gateWidth, prepare }: Task,
+  { clicks, deletes, gateWidth, prepare }: Task,
   work: (user: User) => Promise<void>,
 ): void {
   for (const [round, [width, device]] of WAYS.slice(0, IS_FULL ? 4 : 2).entries()) {
@@ -107,7 +109,8 @@ export function task(
       try {
         await work({ page, width, round, click, paste, checkAccess: () => checkAccess(page) });
         await checkAccess(page);
-        expect({ clicked, complaints }).toEqual({ clicked: clicks, complaints: [] });
+        const others = complaints.filter((text) => !(deletes && text.includes("status of 404")));
+        expect({ clicked, complaints: others }).toEqual({ clicked: clicks, complaints: [] });
       } finally {
         const shots = process.env["SHOTS"];
         const file = `${name.replace(/\W+/g, "-")}-${width}.png`;

@@ -6,6 +6,7 @@ import type { CausesAnswer, RunsAnswer } from "../../src/server/answers.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -221,4 +222,38 @@ test("hidden values appear in no cause, id or count, and metrics never have them
       expect.stringContaining('step="call \\"a\\"\\\\",reason="paused"} 1'),
     ]);
   expect((await lines()).join()).not.toContain("secret");
+});
+
+test("all runs of a cause are dismissed or, by an administrator, deleted and audited", async () => {
+  let role: "operate" | "admin" = "operate";
+  const lines: LogLine[] = [];
+  const auth = { authenticate: () => ({ name: "ann", role }) };
+  await using served = await openServed(WORKFLOWS, { auth }, recordingLogger(lines));
+  await fail(served, ["torn 1", "torn 2", "torn 3", "lost 4", "lost 5"]);
+  const dismissed = await repair(served, "dismiss");
+  await expect.poll(dismissed).toMatchObject({ isOver: true, done: 3 });
+  const [left, ...others] = await causesOf(served);
+  expect([left?.error, others]).toEqual(["Error: lost …", []]);
+  const body = { filter: { cause: left?.id }, do: "delete" };
+  expect((await served.post("/bulk", body)).status).toBe(403);
+  expect((await served.post("/runs/job-0/delete")).status).toBe(403);
+  role = "admin";
+  expect((await served.post("/bulk", { ...body, reason: "why" })).status).toBe(400);
+  expect((await served.post("/runs/job-3/delete")).status).toBe(204);
+  expect(await causesOf(served)).toMatchObject([{ count: 1, error: "Error: lost 5" }]);
+  await expect.poll(await repair(served, "delete")).toMatchObject({ isOver: true, done: 1 });
+  expect(await causesOf(served)).toEqual([]);
+  expect(await idsOf(served, "q=lost")).toEqual([]);
+  expect(await idsOf(served, "status=failed")).toEqual(["job-0", "job-1", "job-2"]);
+  const audited = lines.filter(({ message }) => message === "audit").map(({ fields }) => fields);
+  expect(audited).toEqual(
+    expect.arrayContaining([
+      expect.objectContaining({
+        call: "POST /runs/{id}/delete",
+        workflowId: "job-3",
+        outcome: "204",
+      }),
+      expect.objectContaining({ call: "POST /bulk", workflowId: "job-4", outcome: "deleted" }),
+    ]),
+  );
 });

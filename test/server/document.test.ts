@@ -31,7 +31,9 @@ test("operations have unique ids, and all that operate on runs name the header i
   const withKey = operations.filter(({ parameters }) =>
     parameters.some((one) => one.name === "idempotency-key" && one.in === "header"),
   );
-  const changes = ROUTES.filter(({ role }) => role === "operate");
+  const changes = ROUTES.filter(
+    ({ role, path }) => role === "operate" || path === "/runs/{id}/delete",
+  );
   const ids = withKey.map(({ operationId }) => operationId);
   expect(ids).toEqual(expect.arrayContaining(["postRuns", "postRunsByIdSignalsByName"]));
   expect(ids).toHaveLength(changes.length);

@@ -1,9 +1,12 @@
 // Goal: Prometheus parses our metrics and accepts their names. Method: `promtool check metrics` on the output of a node that has run a
 // workflow. The process metrics come from prom-client, which names some of them in its own way. promtool also checks and tests the alert rules.
 import { execFile } from "node:child_process";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineWorkflow } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { got, openServed } from "./support/served.ts";
 
 const MISSING =
@@ -59,6 +62,46 @@ test("promtool accepts the six alert rules, and each fires when it should", asyn
     said: expect.stringContaining("SUCCESS: 6 rules found"),
   });
   expect(await promtool(["test", "rules", pathOf("testdata/alert-cases.yaml")])).toEqual({
+    code: 0,
+    said: expect.stringContaining("SUCCESS"),
+  });
+});
+
+test("the alert fires for a failed run, and clears when the run is dismissed", async () => {
+  const corrupt = defineWorkflow({ name: "corrupt", version: 1 }, async () => {
+    throw new Error("not a PDF");
+  });
+  await using served = await openServed([corrupt]);
+  const series = 'raftwork_runs_needing_look{reason="failed"}';
+  const sample = async (): Promise<string | undefined> => {
+    const { text } = await got(`${served.server.url}metrics`);
+    return text
+      .split("\n")
+      .find((line) => line.startsWith(series))
+      ?.split(" ")[1];
+  };
+  await served.runtime.runWorkflow(corrupt, undefined, { workflowId: "file" }).catch(() => {});
+  const before = await sample();
+  await served.post("/runs/file/dismiss");
+  const expr = 'count(ALERTS{alertname="RaftworkRunsNeedAttention",alertstate="firing"})';
+  const cases = {
+    rule_files: [fileURLToPath(new URL("../../deploy/alerts.yaml", import.meta.url))],
+    tests: [
+      {
+        interval: "1m",
+        input_series: [{ series, values: `${before}x20 ${await sample()}x5` }],
+        promql_expr_test: [
+          { expr, eval_time: "20m", exp_samples: [{ labels: "{}", value: 1 }] },
+          { expr, eval_time: "22m", exp_samples: [] },
+        ],
+      },
+    ],
+  };
+  const directory = await mkdtemp(join(tmpdir(), "raftwork-alerts-"));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const file = join(directory, "cases.yaml");
+  await writeFile(file, JSON.stringify(cases));
+  expect(await promtool(["test", "rules", file])).toEqual({
     code: 0,
     said: expect.stringContaining("SUCCESS"),
   });

@@ -106,7 +106,13 @@ function balancer(inside: ClusterRuntime): Fetch {
 
 /** Returns a handler without the parts that run on real time: metrics, figures and the change feed. */
 function appOf(node: ServedNode): ServerApp {
-  const checked = checkServeOptions({ listen: false, auth: { anonymous: "operate" } });
+  // No other call of a client may need more than `operate`.
+  const authenticate = ({ url }: Request) =>
+    ({
+      name: "client",
+      role: new URL(url).pathname.endsWith("/delete") ? "admin" : "operate",
+    }) as const;
+  const checked = checkServeOptions({ listen: false, auth: { authenticate } });
   const access = new Access({ ...checked, tokens: null });
   const unused = { metrics: { answered: () => {} }, figures: { stepsOf: () => [] }, page: null };
   const repairs = { causes: new Causes(node), bulk: new BulkOperations() };

@@ -20,6 +20,8 @@ export const me = signal<MeAnswer | null>(null);
 export const mayOperate = computed(
   () => me.value?.role === "operate" || me.value?.role === "admin",
 );
+/** True if the user may delete runs. */
+export const isAdmin = computed(() => me.value?.role === "admin");
 /** True if the server requires a token first. */
 export const isSignedOut = signal(false);
 

@@ -65,3 +65,23 @@ export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: D
     </dialog>
   );
 }
+
+/** The field `reason`. */
+export function Reason() {
+  return (
+    <label>
+      Reason (optional)
+      <input name="reason" autocomplete="off" />
+    </label>
+  );
+}
+
+/** A field that accepts only the number of the affected runs. */
+export function ConfirmCount({ count }: { readonly count: number }) {
+  return (
+    <label>
+      Type {count} to confirm
+      <input name="count" required autocomplete="off" inputMode="numeric" pattern={`${count}`} />
+    </label>
+  );
+}

@@ -33,6 +33,16 @@ export const ACTION_LABELS: Readonly<Record<RunAction, ActionLabels>> = {
     text: "A new run with the same id starts from the failure. Completed steps do not run again. If the workflow has a queue, the new run is queued.",
     bulkLabel: (runs) => `Resume ${runs} from failure`,
   },
+  dismiss: {
+    name: "Dismiss",
+    text: "A dismissed run no longer needs attention and raises no alert. It is kept, and can still be resumed.",
+    bulkLabel: (runs) => `Dismiss ${runs}`,
+  },
+  delete: {
+    name: "Delete",
+    text: "The input, history, streams and attributes of a deleted run are gone. This cannot be undone.",
+    bulkLabel: (runs) => `Delete ${runs}`,
+  },
   rerun: {
     name: "Rerun",
     text: "A new run starts with the same id and input. All steps run again.",

@@ -1,22 +1,21 @@
 /** Actions on the open run. Those that the user's role does not allow are hidden. */
 
 import { useSignal } from "@preact/signals";
-import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
 import type { RunAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { navigate } from "../app/address.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
-import { Dialog } from "../parts/dialog.tsx";
+import { Dialog, Reason } from "../parts/dialog.tsx";
 import { exactly, jsonField, textField } from "../parts/fields.ts";
+import { MenuItem, More } from "../parts/menu.tsx";
 import { ACTION_LABELS } from "./action-labels.ts";
 import { allows, type RunAction } from "./allowed.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
 import { readFullEvents, refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
-type OpenDialog = "signal" | "pause" | "cancel" | "terminate" | "rerun" | "fork" | null;
+type OpenDialog = "signal" | RunAction | null;
 
 /** How long the "Copied" notice is shown. */
 const COPIED_MS = 2000;
@@ -85,9 +84,11 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
           Rerun
         </button>
       )}
-      <More>
+      <More label="More actions">
         {may("pause") && <MenuItem text="Pause" onClick={openDialog("pause")} />}
         {may("terminate") && <MenuItem text="Terminate" onClick={openDialog("terminate")} />}
+        {may("dismiss") && <MenuItem text="Dismiss" onClick={openDialog("dismiss")} />}
+        {may("delete") && <MenuItem text="Delete" onClick={openDialog("delete")} />}
         <MenuItem text="Copy CLI command" onClick={() => void copyCommand()} />
         <MenuItem text="Download history" onClick={downloadHistory} />
       </More>
@@ -128,7 +129,7 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
       </Dialog>
     );
   }
-  if (dialog === "pause" || dialog === "cancel" || dialog === "terminate") {
+  if (dialog === "pause" || dialog === "cancel" || dialog === "terminate" || dialog === "dismiss") {
     const submit = async (form: FormData): Promise<void> => {
       const reason = textField(form, "reason");
       await send(path(`/${dialog}`), reason === "" ? {} : { reason }, { params });
@@ -150,6 +151,7 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
       </Dialog>
     );
   }
+  if (dialog === "delete") return <DeleteDialog run={run} onClose={onClose} />;
   if (dialog === "fork") return <ForkDialog run={run} event={null} onClose={onClose} />;
   if (dialog === "rerun") {
     const submit = async (): Promise<void> => {
@@ -166,6 +168,39 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
   return null;
 }
 
+function DeleteDialog({ run, onClose }: Omit<ActionDialogProps, "dialog">) {
+  const { workflowId, runNumber } = run;
+  const submit = async (form: FormData): Promise<void> => {
+    const params = { run: form.has("all") ? null : runNumber };
+    await send(runPath(workflowId, "/delete"), { children: form.has("children") }, { params });
+    await refresh();
+  };
+  return (
+    <Dialog
+      title={`Delete ${workflowId}?`}
+      verb="Delete"
+      isDanger
+      onSubmit={submit}
+      onClose={onClose}
+    >
+      <p>{ACTION_LABELS.delete.text}</p>
+      <ConfirmId workflowId={workflowId} />
+      {(runNumber > 1 || !run.isNewest) && (
+        <label class="check">
+          <input type="checkbox" name="all" />
+          Also delete all other runs with this id
+        </label>
+      )}
+      {run.childCount > 0 && (
+        <label class="check">
+          <input type="checkbox" name="children" />
+          Also delete its children, and theirs
+        </label>
+      )}
+    </Dialog>
+  );
+}
+
 function ConfirmId({ workflowId }: { readonly workflowId: string }) {
   return (
     <label>
@@ -177,15 +212,6 @@ function ConfirmId({ workflowId }: { readonly workflowId: string }) {
         pattern={exactly(workflowId)}
         title="The run's workflow id"
       />
-    </label>
-  );
-}
-
-function Reason() {
-  return (
-    <label>
-      Reason (optional)
-      <input name="reason" autocomplete="off" />
     </label>
   );
 }
@@ -219,62 +245,6 @@ function SignalFields({ run }: { readonly run: RunAnswer }) {
         <textarea name="payload" rows={5} spellcheck={false} />
       </label>
     </>
-  );
-}
-
-function More({ children }: { readonly children: ComponentChildren }) {
-  const isOpen = useSignal(false);
-  const ref = useRef<HTMLDivElement>(null);
-  useEffect(() => {
-    if (!isOpen.value) return undefined;
-    const close = (event: Event): void => {
-      const isKey = event instanceof KeyboardEvent;
-      if (isKey ? event.key === "Escape" : !ref.current?.contains(event.target as Node)) {
-        isOpen.value = false;
-      }
-    };
-    addEventListener("pointerdown", close);
-    addEventListener("keydown", close);
-    return () => {
-      removeEventListener("pointerdown", close);
-      removeEventListener("keydown", close);
-    };
-  }, [isOpen.value, isOpen]);
-  return (
-    <div class="more" ref={ref}>
-      <button
-        type="button"
-        aria-label="More actions"
-        aria-expanded={isOpen}
-        onClick={() => {
-          isOpen.value = !isOpen.value;
-        }}
-      >
-        <svg viewBox="0 0 16 16" aria-hidden="true">
-          {[2.5, 8, 13.5].map((x) => (
-            <circle key={x} cx={x} cy="8" r="1.6" />
-          ))}
-        </svg>
-      </button>
-      {isOpen.value && (
-        <div
-          class="menu"
-          onClick={() => {
-            isOpen.value = false;
-          }}
-        >
-          {children}
-        </div>
-      )}
-    </div>
-  );
-}
-
-function MenuItem({ text, onClick }: { readonly text: string; readonly onClick: () => void }) {
-  return (
-    <button type="button" onClick={onClick}>
-      {text}
-    </button>
   );
 }
 

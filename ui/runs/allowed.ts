@@ -1,8 +1,18 @@
-/** Decides which actions apply to a run, based on its status. */
+/** Decides which actions apply to a run, based on its status and the user's role. */
 import type { RunRow } from "../../src/server/answers.ts";
+import { isAdmin } from "../app/live.ts";
 
 /** An action on runs, which is also the last segment of its API path. */
-export type RunAction = "retry" | "resume" | "fork" | "rerun" | "pause" | "cancel" | "terminate";
+export type RunAction =
+  | "retry"
+  | "resume"
+  | "fork"
+  | "rerun"
+  | "pause"
+  | "cancel"
+  | "terminate"
+  | "dismiss"
+  | "delete";
 
 /** All actions, in the order of their buttons. */
 export const RUN_ACTIONS: readonly RunAction[] = [
@@ -13,6 +23,8 @@ export const RUN_ACTIONS: readonly RunAction[] = [
   "pause",
   "cancel",
   "terminate",
+  "dismiss",
+  "delete",
 ];
 
 /** Returns true if the action applies to the run. */
@@ -20,6 +32,8 @@ export function allows(run: RunRow, action: RunAction): boolean {
   const { status, waitingFor, pendingOperations } = run;
   const isPaused = waitingFor === "paused";
   if (action === "fork") return status === "failed";
+  if (action === "dismiss") return run.needsLook === "failed";
+  if (action === "delete") return status !== "running" && isAdmin.value;
   if (action === "rerun") return status !== "running";
   if (status !== "running") return false;
   if (action === "resume") return isPaused;

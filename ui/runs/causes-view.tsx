@@ -13,20 +13,23 @@ import {
 import { lengthText } from "../../src/view/format.ts";
 import { type Address, address, follow, isUnfiltered, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
-import { mayOperate } from "../app/live.ts";
+import { isAdmin, mayOperate } from "../app/live.ts";
 import { clockText } from "../parts/clock-text.ts";
-import { Dialog } from "../parts/dialog.tsx";
+import { ConfirmCount, Dialog, Reason } from "../parts/dialog.tsx";
+import { textField } from "../parts/fields.ts";
 import { StatusIcon } from "../parts/icons.tsx";
+import { MenuItem, More } from "../parts/menu.tsx";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
-import { causes, causesError, causesWith, dismiss, repair, reports } from "./causes.ts";
+import { causes, causesError, causesWith, hideReport, reports, startBulk } from "./causes.ts";
 
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
 const CAUSES_MAX = 8;
+type BulkAction = BulkAnswer["do"];
 const NO_RUN = { run: null, number: null, at: null } as const;
 
 /** Shows all causes above an unfiltered list, and one cause above its runs. */
 export function Causes() {
-  const repaired = useSignal<CauseAnswer | null>(null);
+  const asked = useSignal<{ cause: CauseAnswer; action: BulkAction } | null>(null);
   const { cause, failedAgain, show } = address.value;
   const isOverview = isUnfiltered(address.value);
   if (!isOverview && cause === null && failedAgain === null) return null;
@@ -52,7 +55,11 @@ export function Causes() {
       {shown.length > 0 && (
         <ol aria-label="Causes">
           {shown.map((one) => (
-            <Cause key={one.id} cause={one} onRepair={() => (repaired.value = one)} />
+            <Cause
+              key={one.id}
+              cause={one}
+              onAct={(action) => (asked.value = { cause: one, action })}
+            />
           ))}
         </ol>
       )}
@@ -60,9 +67,7 @@ export function Causes() {
       {failedAgain === null && shown.length > 0 && (
         <h2>{isOverview ? "Runs, newest first" : "Runs with this cause"}</h2>
       )}
-      {repaired.value !== null && (
-        <RepairDialog cause={repaired.value} onClose={() => (repaired.value = null)} />
-      )}
+      {asked.value !== null && <BulkDialog {...asked.value} onClose={() => (asked.value = null)} />}
     </div>
   );
 }
@@ -84,7 +89,7 @@ function Link({ to, children }: { to: Partial<Address>; children: ComponentChild
   );
 }
 
-function Cause({ cause, onRepair }: { cause: CauseAnswer; onRepair: () => void }) {
+function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkAction) => void }) {
   const { id, count, reason, error, firstFailedAt, lastFailedAt, newestWorkflowId } = cause;
   const action = repairOf(cause);
   const mark = reason === "failed" ? "failed" : "look";
@@ -97,7 +102,7 @@ function Cause({ cause, onRepair }: { cause: CauseAnswer; onRepair: () => void }
   };
   const isPlain = reason === "failed" && cause.parents === 0;
   const state = isPlain ? `${lengthText(now.value - (lastFailedAt ?? 0))} ago` : causeState(cause);
-  const verb = action === "fork" ? "Resume" : "Retry";
+  const all = count === 1 ? "1 run" : `all ${count.toLocaleString("en")}`;
   return (
     <li class="cause">
       <StatusIcon mark={mark} />
@@ -111,20 +116,42 @@ function Cause({ cause, onRepair }: { cause: CauseAnswer; onRepair: () => void }
         <span>{state}</span>
       </p>
       {action !== null && mayOperate.value && (
-        <button type="button" onClick={onRepair}>
-          {count === 1 ? `${verb} 1 run` : `${verb} all ${count.toLocaleString("en")}`}
-        </button>
+        <div class="cause-actions">
+          <button type="button" onClick={() => onAct(action)}>
+            {action === "fork" ? "Resume" : "Retry"} {all}
+          </button>
+          {action === "fork" && (
+            <More label={`More for ${causePlace(cause)}`}>
+              <MenuItem text={`Dismiss ${all}`} onClick={() => onAct("dismiss")} />
+              {isAdmin.value && <MenuItem text={`Delete ${all}`} onClick={() => onAct("delete")} />}
+            </More>
+          )}
+        </div>
       )}
     </li>
   );
 }
 
-function RepairDialog({ cause, onClose }: { cause: CauseAnswer; onClose: () => void }) {
-  const action = repairOf(cause) ?? "retry";
+const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
+  fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue. Completed steps do not run again, unless they were undone.",
+  retry: "Each run makes its next attempt now.",
+  dismiss: ACTION_LABELS.dismiss.text,
+  delete: ACTION_LABELS.delete.text,
+};
+
+function BulkDialog({
+  cause,
+  action,
+  onClose,
+}: {
+  cause: CauseAnswer;
+  action: BulkAction;
+  onClose: () => void;
+}) {
   const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
   const isStarted = useSignal(false);
-  const submit = async (): Promise<void> => {
-    await repair(cause.id, action);
+  const submit = async (form: FormData): Promise<void> => {
+    await startBulk(cause.id, action, textField(form, "reason"));
     isStarted.value = true;
   };
   const close = (): void => {
@@ -133,17 +160,21 @@ function RepairDialog({ cause, onClose }: { cause: CauseAnswer; onClose: () => v
     if (isStarted.peek()) document.querySelector<HTMLElement>(".report")?.focus();
   };
   return (
-    <Dialog title={`${label}?`} verb={label} onSubmit={submit} onClose={close}>
+    <Dialog
+      title={`${label}?`}
+      verb={label}
+      isDanger={action === "delete"}
+      onSubmit={submit}
+      onClose={close}
+    >
       <p class="quoted-cause">
         <b>{causePlace(cause)}</b>
         {cause.error}
       </p>
-      <p>
-        {action === "fork"
-          ? "Fix the cause first. Each run continues from its failure, within the limits of its queue. Completed steps do not run again, unless they were undone."
-          : "Each run makes its next attempt now."}
-      </p>
-      {cause.parents > 0 && (
+      <p>{BULK_TEXTS[action]}</p>
+      {action === "dismiss" && <Reason />}
+      {action === "delete" && <ConfirmCount count={cause.count} />}
+      {action === "fork" && cause.parents > 0 && (
         <p>
           <b>Children are resumed too.</b> Each continues from its failure, under the fork of its
           topmost parent.
@@ -171,8 +202,8 @@ function Report({ bulk }: { readonly bulk: BulkAnswer }) {
         )}
       </p>
       {id !== address.value.failedAgain && (
-        <button type="button" class="plain" onClick={() => dismiss(id)}>
-          Dismiss
+        <button type="button" class="plain" onClick={() => hideReport(id)}>
+          Hide
         </button>
       )}
       {!isOver && <progress max={matched} value={done + skipped + refused} aria-label="Progress" />}

@@ -38,7 +38,7 @@ export function countOf(cause: string | null, bulkId: string | null): number {
 }
 
 /** Hides a report in this browser. */
-export function dismiss(id: string): void {
+export function hideReport(id: string): void {
   dismissed.value = [id, ...dismissed.peek()].slice(0, 20);
   stored()?.setItem(DISMISSED, dismissed.peek().join(" "));
 }
@@ -52,10 +52,14 @@ function stored(): Storage | null {
   }
 }
 
-/** Has the node fork or retry all runs of a cause. */
-export async function repair(cause: string, action: BulkAnswer["do"]): Promise<void> {
-  const children = action === "fork" ? { children: "resume" } : null;
-  const started = await send<BulkAnswer>("/bulk", { filter: { cause }, do: action, ...children });
+/** Has the node apply an action to all runs of a cause. */
+export async function startBulk(
+  cause: string,
+  action: BulkAnswer["do"],
+  reason: string,
+): Promise<void> {
+  const options = action === "fork" ? { children: "resume" } : { reason: reason || undefined };
+  const started = await send<BulkAnswer>("/bulk", { filter: { cause }, do: action, ...options });
   operations.value = [started, ...operations.peek().filter(({ id }) => id !== started.id)];
   void refreshSoon();
 }

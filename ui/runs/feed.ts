@@ -4,7 +4,7 @@
  */
 import { type Signal, signal } from "@preact/signals";
 import type { RunCountsAnswer, RunRow, RunsAnswer } from "../../src/server/answers.ts";
-import { type Params, read, runPath } from "../app/api.ts";
+import { type Params, read } from "../app/api.ts";
 
 const PAGE = 60;
 /** Number of runs in each page after the first. */
@@ -62,7 +62,7 @@ export class Feed {
     this.held.value = mayMove || isFirst ? 0 : started.length;
     // A row that is within the response's time range but missing from it no longer matches the query.
     const reaches = (row: RunRow): boolean =>
-      answer.nextCursor === null || (oldest !== undefined && row.startedAt > oldest.startedAt);
+      answer.nextCursor === null || (oldest !== undefined && isBefore(row, oldest));
     const kept = old.flatMap((row) => {
       const now = fresh.get(rowKey(row));
       return now !== undefined ? [now] : reaches(row) ? [] : [row];
@@ -127,12 +127,25 @@ export class Feed {
       .peek()
       .slice(PAGE)
       .filter((row) => ids.has(row.workflowId));
+    if (older.length > SINGLES_MAX && older.some(({ status }) => status !== "running")) {
+      // Many ended runs were deleted, dismissed or repaired. Scrolling loads the rest again.
+      const { runs, nextCursor } = await this.#page(null);
+      this.#cursor = nextCursor;
+      this.isComplete.value = nextCursor === null;
+      this.rows.value = runs;
+      return;
+    }
     await Promise.all(
-      older.slice(0, SINGLES_MAX).map(async ({ workflowId, runNumber, shape }) => {
-        const row = await read<RunRow>(runPath(workflowId), { run: runNumber, valueBytesMax: 0 });
-        const key = rowKey(row);
-        const changed = { ...row, shape };
-        this.rows.value = this.rows.peek().map((one) => (rowKey(one) === key ? changed : one));
+      older.slice(0, SINGLES_MAX).map(async (old) => {
+        const filter = JSON.stringify({
+          workflowId: old.workflowId,
+          startedAfter: old.startedAt,
+          startedBefore: old.startedAt + 1,
+        });
+        const { runs } = await read<RunsAnswer>("/runs", { filter, shape: true });
+        const key = rowKey(old);
+        const changed = runs.filter((row) => rowKey(row) === key);
+        this.rows.value = this.rows.peek().flatMap((one) => (rowKey(one) === key ? changed : one));
       }),
     );
   }
@@ -151,6 +164,13 @@ export class Feed {
     };
     return read<RunsAnswer>("/runs", params, this.#aborting.signal);
   }
+}
+
+/** True if a row comes before another in the order of the list. Many runs may start in one millisecond. */
+function isBefore(row: RunRow, other: RunRow): boolean {
+  return row.startedAt === other.startedAt
+    ? row.workflowId > other.workflowId
+    : row.startedAt > other.startedAt;
 }
 
 function sorted(rows: readonly RunRow[]): RunRow[] {

@@ -163,6 +163,13 @@ async function load(ownGeneration: number): Promise<void> {
     runError.value = null;
   } catch (error) {
     if (ownGeneration !== generation) needsReload = true;
-    else if (error instanceof ProblemError) runError.value = errorText(error);
+    else if (error instanceof ProblemError) {
+      const isDeleted = error.problem.status === 404 && run.peek() !== null;
+      if (isDeleted) {
+        run.value = null;
+        events.value = [];
+        runError.value = "This run has been deleted.";
+      } else runError.value ??= errorText(error);
+    }
   }
 }

@@ -4,7 +4,7 @@ import { useEffect } from "preact/hooks";
 import { address } from "../app/address.ts";
 import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
-import { Dialog } from "../parts/dialog.tsx";
+import { ConfirmCount, Dialog, Reason } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
 import { RUN_ACTIONS, type RunAction } from "./allowed.ts";
@@ -176,7 +176,7 @@ interface ActionDialogProps {
 function ActionDialog({ action, onClose }: ActionDialogProps) {
   const { text, bulkLabel } = ACTION_LABELS[action];
   const count = applicableRuns(action).length;
-  const isDanger = action === "terminate";
+  const isDanger = action === "terminate" || action === "delete";
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
     // Do not wait for the action: the bar shows its progress.
@@ -193,24 +193,8 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
       onClose={onClose}
     >
       <p>{text}</p>
-      {isDanger && (
-        <label>
-          Type {count} to confirm
-          <input
-            name="count"
-            required
-            autocomplete="off"
-            inputMode="numeric"
-            pattern={`${count}`}
-          />
-        </label>
-      )}
-      {action !== "rerun" && action !== "fork" && (
-        <label>
-          Reason (optional)
-          <input name="reason" autocomplete="off" />
-        </label>
-      )}
+      {isDanger && <ConfirmCount count={count} />}
+      {action !== "rerun" && action !== "fork" && action !== "delete" && <Reason />}
     </Dialog>
   );
 }

@@ -46,8 +46,11 @@ export class AppliedEffects {
 
   /** Handles one effect. Effects must come in log order. */
   handle(effect: Effect): void {
-    // Retired runs have ended, so nothing of them is in memory.
-    if (effect.type === "retired") return;
+    if ("runs" in effect) {
+      // These runs have ended, so the engine has nothing of them in memory.
+      for (const run of effect.runs) this.#listener.endedRunChanged?.(run);
+      return;
+    }
     if (effect.type === "membersChanged") {
       this.#dispatcher.workers.membersChanged();
       this.#listener.membersChanged(effect.members);

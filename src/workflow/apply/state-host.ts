@@ -31,7 +31,12 @@ import type {
   ReplicatedLog,
   SnapshotInstalled,
 } from "../../model/replicated-log.ts";
-import { decodeHead, decodeMachineRecord, decodeRunRecord } from "../../model/run-record.ts";
+import {
+  decodeHead,
+  decodeMachineRecord,
+  decodeRunRecord,
+  isOpenFailure,
+} from "../../model/run-record.ts";
 import {
   allHeads,
   allOperations,
@@ -514,7 +519,9 @@ async function countFailed(disk: StateReader): Promise<number> {
     for (const row of page) {
       const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
       const newest = readValue(disk, headKey(workflowId), decodeHead)?.runNumber;
-      if (newest === runNumber) count += 1;
+      if (newest !== runNumber) continue;
+      if (isOpenFailure(readValue(disk, runKey({ workflowId, runNumber }), decodeRunRecord)))
+        count += 1;
     }
   }
   return count;

@@ -81,6 +81,7 @@ import {
   startAnswer,
   waitTimedOut,
 } from "./call-answers.ts";
+import { deleteRuns, dismissRun } from "./delete-calls.ts";
 import { childFork, type ForkCallOptions, forkRun } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
 import {
@@ -200,6 +201,14 @@ export class GroupCalls implements WorkflowService {
       { type: "Resume", ...target, requestId: this.#requestId(bounds), reason: "" },
       bounds,
     );
+  }
+
+  delete(target: RunTarget, children: boolean, bounds: CallBounds): Promise<void> {
+    return deleteRuns({ target, children }, bounds, this.#callOptions(bounds));
+  }
+
+  dismiss(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
+    return dismissRun({ target, reason }, bounds, this.#callOptions(bounds));
   }
 
   ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {

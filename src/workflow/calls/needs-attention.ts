@@ -12,6 +12,7 @@ import { SCHEDULE_RUN_PREFIX } from "../../model/names.ts";
 import { isPublished } from "../../model/published.ts";
 import type { ListingScan } from "../../model/run-listing.ts";
 import { runAt } from "../../model/run-query.ts";
+import { isOpenFailure } from "../../model/run-record.ts";
 import { statusKey } from "../../model/state-keys.ts";
 import type { StateRow } from "../../model/state-reader.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
@@ -47,7 +48,8 @@ export class NeedsAttention {
   /** Returns why a run needs attention; null if it does not. */
   reasonOf(run: RunView): LookReason | null {
     const { machine } = this.#options;
-    if (run.status === "failed") return machine.isNewest(run) ? "failed" : null;
+    if (run.status === "failed")
+      return isOpenFailure(run) && machine.isNewest(run) ? "failed" : null;
     const active = machine.activeRun(run.workflowId);
     return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
   }

@@ -40,6 +40,7 @@ import {
 import { decodeLastEvent, decodeRunEvents } from "../../model/run-record.ts";
 import { type CountRequest, groupsOf, talliesOf } from "../../model/run-tally.ts";
 import {
+  dismissalKey,
   historyKey,
   historyOf,
   parseHistoryKey,
@@ -378,6 +379,7 @@ export class RunReader {
     const { startedAt, closedAt, historyLength, historyBytes } = run;
     const needsLook = needsAttention.reasonOf(run);
     const pause = this.#pauseOf(run);
+    const dismissal = this.#dismissalOf(run);
     return {
       workflowId,
       runNumber,
@@ -388,7 +390,8 @@ export class RunReader {
       pausedAt: pause?.machineTime ?? null,
       pauseReason: pause?.reason ?? null,
       needsLook,
-      rootCause: needsAttention.rootCauseOf(run, needsLook),
+      rootCause: needsAttention.rootCauseOf(run, dismissal === null ? needsLook : "failed"),
+      ...(dismissal && { dismissal }),
       startedAt,
       closedAt,
       historyLength,
@@ -411,6 +414,12 @@ export class RunReader {
     }
     const all = Object.fromEntries(shown);
     return encodePayload(all, { field: "attributes", limitBytes: Number.POSITIVE_INFINITY });
+  }
+
+  #dismissalOf(run: RunView): { at: number; reason: string } | null {
+    if (run.dismissedAt === undefined) return null;
+    const reason = this.#options.host.overlay.get(dismissalKey(run)) ?? NO_VALUE;
+    return { at: run.dismissedAt, reason: Buffer.from(reason).toString() };
   }
 
   /** Returns when and why a run was paused; null if it is not paused. */

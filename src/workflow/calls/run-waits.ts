@@ -261,6 +261,8 @@ export interface RunWatcher {
   /** An event was appended to the history of a run that continues. */
   eventAppended?(run: ActiveRun, event: RunEvent): void;
   runEnded?(ended: RunEndedEffect): void;
+  /** An ended run was deleted or dismissed. */
+  endedRunChanged?(run: { readonly workflowId: string }): void;
   /** A run is blocked on this node. */
   runBlocked?(run: ActiveRun): void;
   /** This node computed a value that differs from the committed one. */
@@ -294,6 +296,9 @@ export class RunWatchers {
       runEnded: (ended) => {
         for (const watcher of this.#all) watcher.runEnded?.(ended);
         next.runEnded(ended);
+      },
+      endedRunChanged: (run) => {
+        for (const watcher of this.#all) watcher.endedRunChanged?.(run);
       },
       determinismMismatch: (run, mismatch) => {
         for (const watcher of this.#all) watcher.determinismMismatch?.(run);

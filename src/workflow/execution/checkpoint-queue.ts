@@ -189,6 +189,8 @@ export class Delivery {
       case "ClusterRelease":
       case "EnvironmentSet":
       case "Retire":
+      case "RunDelete":
+      case "RunDismiss":
       case "MemberJoin":
       case "MemberLeave":
       case "MemberPublish":

@@ -18,7 +18,7 @@ import type { Proposals } from "../leader/proposals.ts";
 export interface RetentionScanOptions {
   readonly state: StateReader;
   /** Returns the current state machine. */
-  readonly machine: () => Pick<Machine, "endedRuns" | "machineTime">;
+  readonly machine: () => Pick<Machine, "endedRuns" | "machineTime" | "deletedEarly">;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
   /** The log clock in ms. The state machine's own clock does not advance while the log is idle. */
@@ -118,7 +118,7 @@ export class RetentionScan {
     // Requests before this machine time are old enough to remove.
     const repeatedBefore = this.#newestExpiredMark()?.machineTime ?? 0;
     const isOverLimit = endedRuns > retention.endedRunsMax;
-    const foreverRuns = isOverLimit ? await this.#forever.count(machine().machineTime) : 0;
+    const foreverRuns = isOverLimit ? await this.#forever.count(machine()) : 0;
     const plan = new RetentionPlan({
       machineTime,
       repeatedBefore,
@@ -154,21 +154,28 @@ export class RetentionScan {
 }
 
 /**
- * Counts the ended runs of one group that are retained permanently. They are stored in order of their end and never removed, so each is
- * counted once.
+ * Counts the ended runs of one group that are retained permanently. They are stored in order of their end, so each is counted once,
+ * unless a caller has deleted a run or a snapshot has replaced the machine.
  */
 class ForeverRuns {
   readonly #state: StateReader;
   /** Number of those that ended before `#countedBefore`, a machine time in ms. */
   #counted = 0;
   #countedBefore = 0;
+  #basis: { readonly machine: object; readonly deletedEarly: number } | null = null;
 
   constructor(state: StateReader) {
     this.#state = state;
   }
 
   /** Returns their number. More runs may end at or after `machineTime`, but none before it. */
-  async count(machineTime: number): Promise<number> {
+  async count(machine: Pick<Machine, "machineTime" | "deletedEarly">): Promise<number> {
+    const { machineTime, deletedEarly } = machine;
+    if (this.#basis?.machine !== machine || this.#basis.deletedEarly !== deletedEarly) {
+      this.#basis = { machine, deletedEarly };
+      this.#counted = 0;
+      this.#countedBefore = 0;
+    }
     this.#counted += await this.#between(this.#countedBefore, machineTime);
     this.#countedBefore = machineTime;
     return this.#counted + (await this.#between(machineTime, null));

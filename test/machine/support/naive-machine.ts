@@ -123,6 +123,8 @@ export class NaiveMachine {
     // Members have tests of their own.
     if (command.type === "MemberJoin" || command.type === "MemberLeave") return "member";
     if (command.type === "MemberPublish") return "member";
+    // So have deletes and dismissals.
+    if (command.type === "RunDelete" || command.type === "RunDismiss") return "applied";
     // So have the hold and the environment.
     if (command.type === "ClusterRelease" || command.type === "EnvironmentSet") return "repeated";
     if (command.type === "Admit") return this.#admit(command);

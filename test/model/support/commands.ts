@@ -505,6 +505,25 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     },
     { requiredKeys: ["type", "name", "requestId"] },
   ),
+  fc.record(
+    {
+      type: fc.constant("RunDelete" as const),
+      ...ref,
+      runNumber: anyNumber,
+      requestId: bytes16,
+      held: fc.array(bytes16, { maxLength: 3 }),
+      holdsMore: fc.constant(true),
+      isLast: fc.constant(true),
+    },
+    { requiredKeys: ["type", "workflowId", "runId", "runNumber", "requestId", "held"] },
+  ),
+  fc.record({
+    type: fc.constant("RunDismiss" as const),
+    ...ref,
+    runNumber: anyNumber,
+    requestId: bytes16,
+    reason: key,
+  }),
   fc.record({ type: fc.constant("ClusterRelease" as const), requestId: bytes16 }),
   fc.record({
     type: fc.constant("EnvironmentSet" as const),

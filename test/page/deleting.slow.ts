@@ -1,0 +1,75 @@
+// Goal: a person on call gets rid of failures that can never succeed, and erases a customer's runs. Method: the tasks of tasks.ts.
+import { defineWorkflow } from "raftwork";
+import { expect } from "vitest";
+import { task, useShop } from "./tasks.ts";
+
+const HTML = "<img src=x onerror=alert(1)> <b>corrupt</b>";
+const parse = defineWorkflow({ name: "parse_file", version: 1 }, async () => {
+  throw new Error("not a PDF");
+});
+const folder = defineWorkflow({ name: "folder", version: 1 }, async (ctx) => ctx.runChild(parse));
+const shop = useShop([parse, folder]);
+
+async function failFiles(prefix: string): Promise<void> {
+  const fail = (_: unknown, at: number) =>
+    shop.runtime.runWorkflow(parse, undefined, { workflowId: `${prefix}-${at}` });
+  await Promise.allSettled(Array.from({ length: 18 }, fail));
+}
+
+task(
+  shop,
+  "dismiss 18 alike",
+  { clicks: 3, prepare: (round) => failFiles(`file-${round}`) },
+  async (user) => {
+    const { page, click, paste, round } = user;
+    await click(page.getByRole("button", { name: "More for parse_file" }));
+    await user.checkAccess();
+    await click(page.getByRole("button", { name: "Dismiss all 18" }));
+    await paste(page.getByLabel("Reason"), HTML);
+    await click(page.getByRole("button", { name: "Dismiss 18 runs" }));
+    await page.locator(".report").first().getByText("Dismissed 18 runs").waitFor();
+    await page.getByRole("heading", { name: "Needs attention: 98 runs" }).waitFor();
+    await page.goto(`${shop.server.url}?run=file-${round}-3`);
+    await page.locator(".status-banner").getByText(`dismissed: ${HTML}`).waitFor();
+    await page.getByRole("button", { name: "Resume from failure" }).waitFor();
+  },
+);
+
+task(
+  shop,
+  "delete 18 alike",
+  { clicks: 3, deletes: true, prepare: () => failFiles("scan") },
+  async (user) => {
+    const { page, click, paste } = user;
+    await click(page.getByRole("button", { name: "More for parse_file" }));
+    await click(page.getByRole("button", { name: "Delete all 18" }));
+    await paste(page.getByLabel("Type 18 to confirm"), "18");
+    await click(page.getByRole("button", { name: "Delete 18 runs" }));
+    await page.locator(".report").first().getByText("Deleted 18 runs").waitFor();
+    await expect.poll(() => page.locator(".row .id", { hasText: "scan-" }).count()).toBe(0);
+    expect(await shop.runtime.countRuns({ workflowId: { prefix: "scan-" } })).toBe(0);
+  },
+);
+
+async function failFolder(): Promise<string> {
+  await shop.runtime.runWorkflow(folder, undefined, { workflowId: "mira" }).catch(() => {});
+  return "?run=mira";
+}
+
+task(
+  shop,
+  "erase a run with its child",
+  { clicks: 4, deletes: true, prepare: failFolder },
+  async (user) => {
+    const { page, click, paste } = user;
+    const before = await shop.runtime.countRuns({});
+    await click(page.getByRole("button", { name: "More actions" }));
+    await click(page.getByRole("button", { name: "Delete", exact: true }));
+    await paste(page.getByLabel("Type the workflow id"), "mira");
+    await click(page.getByLabel("Also delete its children"), "Space");
+    await user.checkAccess();
+    await click(page.getByRole("dialog").getByRole("button", { name: "Delete" }));
+    await page.getByText("This run has been deleted.").waitFor();
+    expect(await shop.runtime.countRuns({})).toBe(before - 2);
+  },
+);
