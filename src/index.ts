@@ -35,6 +35,7 @@ export type {
   ReplicatedVar,
   RunHistory,
   ScopeOptions,
+  SignalHandler,
   StepContext,
   StepFn,
   StepOptions,

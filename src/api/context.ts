@@ -394,6 +394,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    * ```
    */
   onSignal(name: string, handle: (ctx: this, payload: unknown) => void | Promise<void>): void;
+  // oxlint-disable-next-line typescript/unified-signatures -- the first one is released
+  onSignal(name: string, handler: SignalHandler<this, unknown>): void;
   /**
    * Runs a named part of the workflow that can be cancelled as a whole. `fn` must use the context passed to it, whose calls belong to the
    * scope.
@@ -433,3 +435,13 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
 
 /** Context calls that communicate with other runs and with clients: durable promises, child workflows, calls to other runs, and attributes. */
 export interface LaterContext extends PromiseCalls, RunCalls, AttributeCalls {}
+
+/** Handler of a signal, with options. */
+export interface SignalHandler<Ctx, Payload> {
+  /**
+   * The exclusive signal and update handlers of a run execute one at a time, in log order.
+   * @defaultValue false
+   */
+  exclusive?: boolean | undefined;
+  handle: (ctx: Ctx, payload: Payload) => void | Promise<void>;
+}

@@ -3,7 +3,7 @@
  * next run. This file has types only.
  */
 import type { Duration } from "../util/duration.ts";
-import type { WorkflowContext } from "./context.ts";
+import type { SignalHandler, WorkflowContext } from "./context.ts";
 import type { FnNamed, NameIn, NameOf, PayloadOf, Queries, Signals, Updates } from "./messages.ts";
 
 /** The context of one definition. It is inferred; write `ContextOf<typeof definition>` where you need to name it. */
@@ -26,6 +26,7 @@ export interface TypedWorkflowContext<
   /**
    * Calls `handle` for each signal with this name, including those that arrived earlier. The run ends only when its handlers have
    * finished, and fails if one throws. A name can have a handler or waits, but not both.
+   * Pass `{ exclusive: true, handle }` to handle one message at a time.
    *
    * @example
    * ```ts
@@ -37,10 +38,15 @@ export interface TypedWorkflowContext<
    */
   // oxlint-disable typescript/no-unnecessary-type-parameters -- the caller says what the payload is
   readonly onSignal: keyof S extends never
-    ? <P = unknown>(name: string, handle: (ctx: this, payload: P) => void | Promise<void>) => void
+    ? <P = unknown>(
+        name: string,
+        handle: SignalHandler<this, P> | ((ctx: this, payload: P) => void | Promise<void>),
+      ) => void
     : <K extends NameIn<S>>(
         name: K,
-        handle: (ctx: this, payload: PayloadOf<S[K]>) => void | Promise<void>,
+        handle:
+          | SignalHandler<this, PayloadOf<S[K]>>
+          | ((ctx: this, payload: PayloadOf<S[K]>) => void | Promise<void>),
       ) => void;
   /**
    * Registers the handler for queries with this name. It reads the workflow's variables and works as long as the run is retained. `answer`
@@ -136,6 +142,12 @@ export interface WaitForSignal<S extends Signals> {
 
 /** Handler of an update. */
 export interface UpdateHandler<Ctx, Fn> {
+  /**
+   * The exclusive signal and update handlers of a run execute one at a time, in log order.
+   * `validate` is called when the update's turn comes, and sees the changes of all earlier ones.
+   * @defaultValue false
+   */
+  exclusive?: boolean | undefined;
   /**
    * Validates an update before it is logged, and never during replay. Throw to reject the update. Must be synchronous and have no side
    * effects; of the context it may call only `ctx.now()`.

@@ -238,6 +238,14 @@ test("23: a web server that is no member takes orders, also while the node resta
   ]);
 });
 
+test("32: a wallet loses no top-up, and refuses an overdraft and a string", async () => {
+  expect((await example("32-wallet.ts")).trim().split("\n")).toEqual([
+    "top-ups: 10 20 30",
+    "payments: 10 ERR_UPDATE_REFUSED",
+    "a string: ERR_VALIDATION_FAILED",
+  ]);
+});
+
 test("25: a replay names the runs that changed code would break, and its lines", async () => {
   expect((await example("25-replay.ts")).trim().split(/\n */)).toEqual([
     "5 runs in flight: 3 the same, 1 would go another way from here, 1 would be blocked",

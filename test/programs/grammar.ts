@@ -202,6 +202,18 @@ function withDeployment(program: Program, random: fc.Random): Program {
   return { ...program, actions: all };
 }
 
+/** Makes the handlers of some programs exclusive, and sends them a burst of messages. */
+function withExclusiveHandlers(program: Program, random: fc.Random): Program {
+  if (program.root.type !== "workflow" || random.nextInt(1, 100) > 20) return program;
+  const burst: Action[] = [
+    { type: "deposit" },
+    { type: "withdraw", times: 2 },
+    { type: "deposit" },
+  ];
+  const all = program.actions.toSpliced(random.nextInt(0, program.actions.length), 0, ...burst);
+  return { ...program, root: { ...program.root, exclusive: true }, actions: all };
+}
+
 /** Drops the options that were not drawn, and copies the parts that were drawn twice. */
 function throughJson(program: Program): Program {
   return JSON.parse(JSON.stringify(program)) as Program;
@@ -214,10 +226,8 @@ class Programs extends fc.Arbitrary<Program> {
     // Derived from the seed, so that it draws no number.
     const program: Program = (plain.seed ?? 0) % 2 === 1 ? { ...plain, hasTenant: true } : plain;
     const isDeployed = random.nextInt(1, 100) <= 37;
-    return new fc.Value(
-      throughJson(isDeployed ? withDeployment(program, random) : program),
-      undefined,
-    );
+    const deployed = isDeployed ? withDeployment(program, random) : program;
+    return new fc.Value(throughJson(withExclusiveHandlers(deployed, random)), undefined);
   }
 
   canShrinkWithoutContext(_value: unknown): _value is Program {

@@ -42,6 +42,9 @@ interface Carried {
   round: number;
 }
 
+/** The handler of a message, which carries its id. */
+type Handle = (ctx: WorkflowContext, id: number) => Promise<void>;
+
 interface Combinator {
   readonly type: string;
   isSettled: boolean;
@@ -107,8 +110,10 @@ export class Interpreter {
       const inbox = { isListening: false, handled: new Set<number>() };
       const frame = { ...this.#frameOf(ctx), account, inbox };
       ctx.onQuery("balance", () => account.read("a query"));
-      ctx.onSignal("deposit", async (scoped, id) => {
-        const inner = this.#received({ ...frame, ctx: scoped }, id as number);
+      const { exclusive } = root;
+      const alone = this.#watchOverlaps(exclusive === true);
+      const deposit = alone(async (scoped, id) => {
+        const inner = this.#received({ ...frame, ctx: scoped }, id);
         try {
           await account.add(1, false);
           await this.#sequence(root.onDeposit, inner);
@@ -117,15 +122,18 @@ export class Interpreter {
           throw error;
         }
       });
+      ctx.onSignal("deposit", { exclusive, handle: deposit });
       ctx.onUpdate("withdraw", {
+        exclusive,
         validate: () => {
           if (account.read("a validator") < WITHDRAWAL) throw new Error("insufficient funds");
         },
-        handle: async (scoped, id: number) => {
+        handle: alone(async (scoped, id) => {
           const inner = this.#received({ ...frame, ctx: scoped }, id);
-          await account.add(-WITHDRAWAL, false);
+          if (!exclusive) await account.add(-WITHDRAWAL, false);
           await this.#sequence(root.onWithdraw, { ...inner, catches: true });
-        },
+          if (exclusive) await account.add(-WITHDRAWAL, false);
+        }),
       });
       const { round } = carried;
       await this.#sequence(
@@ -141,6 +149,24 @@ export class Interpreter {
       this.#listen(frame);
       return account.read("the function");
     });
+  }
+
+  /** Returns a wrapper for the handlers of one execution. Exclusive ones must not overlap. */
+  #watchOverlaps(isExclusive: boolean): (handle: Handle) => Handle {
+    let running: number | null = null;
+    return (handle) => {
+      if (!isExclusive) return handle;
+      return async (ctx, id) => {
+        if (running !== null)
+          this.#world.ledger.violated("exclusive handlers run alone", `${id} beside ${running}`);
+        running = id;
+        try {
+          await handle(ctx, id);
+        } finally {
+          running = null;
+        }
+      };
+    };
   }
 
   #defineChild(child: BlockOf<"child">): AnyWorkflow {

@@ -104,6 +104,8 @@ export interface Workflow {
   readonly onDeposit?: Body;
   /** Runs in the handler of the update "withdraw", whose validator refuses an overdraft. */
   readonly onWithdraw?: Body;
+  /** Both handlers are exclusive, and a withdrawal is booked after its blocks. */
+  readonly exclusive?: true;
 }
 
 /** An action waits for `afterCalls` starts or ends of attempts, at most a second, and then for `afterMs`. */

@@ -205,6 +205,12 @@ export class FunctionCall {
     return this.#rules >= 2 && cancelledBy !== null && cancelledBy !== this.#root.cancelledBy;
   }
 
+  /** True if no further exclusive handler may start. */
+  holdsExclusive(): boolean {
+    if (this.#failedEnd !== null || this.#areHandlersAbandoned) return true;
+    return this.#executor.continuation.defers;
+  }
+
   /** Called when signals that were held back may go to their waits. */
   verdictConsumed(): void {
     void takeBuffered(this.#executor);

@@ -5,6 +5,7 @@ import type {
   ReplicatedVar,
   RunHistory,
   ScopeOptions,
+  SignalHandler,
   StepFn,
   StepOptions,
 } from "../../api/context.ts";
@@ -30,7 +31,6 @@ import type {
   UpdateHandler,
 } from "../../api/typed-context.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { historyLimitStatus } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { type Duration, parseTimeLeft, timeToMs } from "../../util/duration.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -49,7 +49,7 @@ import { countedAs, handlersAround, type RunRandom, type Scope } from "./scope.t
 import { assertFunction, ScopeCalls } from "./scope-calls.ts";
 import { concurrencyOf, itemsOf, runMap, runScope, scopeBounds } from "./scoped-calls.ts";
 import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
-import { handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
+import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
 
 /** The context of one scope of a run. */
 export class RunContext implements TypedWorkflowContext<unknown, None, None, None> {
@@ -91,12 +91,11 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get history(): RunHistory {
-    const { consumedThrough, historyBytes, call } = this.#executor;
-    const size = { historyLength: consumedThrough + 1, historyBytes };
+    const { consumedThrough, historyBytes, continuation } = this.#executor;
     return Object.freeze({
-      length: size.historyLength,
-      bytes: size.historyBytes,
-      continueAsNewSuggested: historyLimitStatus(size, call.historyLimits) !== "fine",
+      length: consumedThrough + 1,
+      bytes: historyBytes,
+      continueAsNewSuggested: continuation.isSuggested,
     });
   }
 
@@ -197,15 +196,15 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return waitForSignal<P>(this.#calls, name, options);
   }
 
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- required by the interface
   onSignal<P = unknown>(
     name: string,
-    handle: (ctx: this, payload: P) => void | Promise<void>,
+    handler: SignalHandler<this, P> | SignalHandler<this, P>["handle"],
   ): void {
     this.#executor.enter("ctx.onSignal()");
     assertWellFormed(name, "ctx.onSignal: name");
-    assertFunction(handle, "ctx.onSignal: handle");
-    handleSignals(this.#calls, name, (scope, payload) => handle(this.#nested(scope), payload as P));
+    const { handle, isExclusive } = checkSignalHandler(handler);
+    const call = (scope: Scope, payload: unknown) => handle(this.#nested(scope), payload as P);
+    handleSignals(this.#calls, name, { handle: call, isExclusive });
   }
 
   scope<T>(name: string, fn: (ctx: this) => Promise<T>, options?: ScopeOptions): Promise<T> {
@@ -370,9 +369,9 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     this.#executor.enter("ctx.onUpdate()");
     assertWellFormed(name, "ctx.onUpdate: name");
     checkUpdateHandler(handler);
-    const { handle, validate } = handler as UpdateFunctions<this>;
+    const { handle, validate, exclusive } = handler as UpdateFunctions<this>;
     const call = (scope: Scope, input: unknown): unknown => handle(this.#nested(scope), input);
-    handleUpdates(this.#calls, name, { validate, handle: call });
+    handleUpdates(this.#calls, name, { validate, handle: call, isExclusive: exclusive === true });
   }
 
   continueAsNew(input?: unknown, options?: ContinueAsNewOptions): Promise<never> {

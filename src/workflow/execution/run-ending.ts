@@ -24,6 +24,7 @@ import type {
 } from "../../model/command.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
 import type { RunStatusName } from "../../model/history-event.ts";
+import { historyLimitStatus } from "../../model/limits.ts";
 import { encodeChecked } from "../../model/values/payload-codec.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { notedForAgents } from "./agent-host.ts";
@@ -261,6 +262,24 @@ export class Continuation {
     return notedForAgents(this.#executor, new WorkflowContinuedError(run));
   }
 
+  /**
+   * True from half of a history limit. Messages that wait for an exclusive handler would be carried
+   * over, so they lower the limit instead. Otherwise each run of a long backlog would handle one.
+   */
+  get isSuggested(): boolean {
+    const { consumedThrough, historyBytes, call, signals } = this.#executor;
+    const { historyEventsMax, historyBytesMax } = call.historyLimits;
+    const size = { historyLength: consumedThrough + 1, historyBytes };
+    if (historyLimitStatus(size, call.historyLimits) === "fine") return false;
+    const carried = signals.backlog(historyBytes * 2 >= historyBytesMax);
+    const isHalf = (used: number, limit: number, kept: number): boolean =>
+      limit > 0 && (used - kept) * 2 >= limit - kept;
+    return (
+      isHalf(size.historyLength, historyEventsMax, carried.historyLength) ||
+      isHalf(historyBytes, historyBytesMax, carried.historyBytes)
+    );
+  }
+
   /** True while messages are kept for the next run. */
   get defers(): boolean {
     return this.#next !== null && !this.#isAwaited();
@@ -282,7 +301,9 @@ export class Continuation {
 
   /** Called when a wait for a signal or a condition starts. */
   waitStarted(): void {
-    if (this.#aside.length > 0) void this.#deliverDeferred();
+    if (this.#next === null) return;
+    const { historyLength } = this.#executor.signals.backlog(false);
+    if (this.#aside.length + historyLength > 0) void this.#deliverDeferred();
   }
 
   /** Names of the messages that were set aside. */
@@ -313,6 +334,7 @@ export class Continuation {
     // Let the waiting code run to its next await first.
     await Promise.resolve();
     if (!this.#isAwaited() || !this.#executor.isActing()) return;
+    this.#executor.signals.resumeExclusive();
     const aside = this.#aside;
     this.#aside = aside.filter(({ message }) => message === null);
     for (const { message, ...place } of aside) {

@@ -5,8 +5,12 @@
  *
  * Invariant: a name has a handler or pending waits, not both. Signals are buffered only while it has neither, or no wait that is heard
  * (see promise-listeners.ts), or while an earlier update waits for the verdict of its validator.
+ *
+ * Invariant: at most one call of an exclusive handler is in progress. Messages for the others stay
+ * buffered, so a continuation carries them over like any message that was not consumed.
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
+import type { HistorySize } from "../../model/limits.ts";
 import { ownCopy } from "../../util/slab.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { Operation } from "./operation.ts";
@@ -45,6 +49,7 @@ export interface SignalHandler {
   readonly scope: Scope;
   /** `payload` is encoded. If it throws or rejects, the run fails. */
   readonly handle: (scope: Scope, payload: Uint8Array, received: ReceivedSignal) => unknown;
+  readonly isExclusive?: boolean | undefined;
   /** Updates only: throws to refuse the update. */
   readonly validate?: ((input: unknown) => unknown) | undefined;
   /** Set with `validate`: asks the leader to validate an update. The operation resolves with the refusal, or with undefined. */
@@ -57,6 +62,8 @@ export interface SignalsHost {
   readonly rules?: number | undefined;
   /** True if the handlers of a scope get no more messages, although it has not ended. */
   isCutOff?(scope: Scope): boolean;
+  /** True if no further exclusive handler may start, because the run fails or continues as new. */
+  holdsExclusive?(): boolean;
   /** Called when signals that were held back may go to their waits. */
   verdictConsumed?(): void;
   handlerStarted(): void;
@@ -82,6 +89,8 @@ export class Signals {
   #handlers = 0;
   #running = 0;
   #received = 0;
+  /** True while an exclusive handler is in progress. */
+  isLocked = false;
   /** True while buffered signals are being passed to waits. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
@@ -254,6 +263,22 @@ export class Signals {
     return Array.from(this.#boxes.values(), ({ buffered }) => buffered).flat();
   }
 
+  /** Returns the size of the messages that wait for an exclusive handler; 0 bytes unless asked. */
+  backlog(countsBytes: boolean): HistorySize {
+    const size = { historyLength: 0, historyBytes: 0 };
+    for (const { handler, buffered } of this.#boxes.values()) {
+      if (handler?.isExclusive !== true) continue;
+      size.historyLength += buffered.length;
+      if (countsBytes) for (const { payload } of buffered) size.historyBytes += payload.length;
+    }
+    return size;
+  }
+
+  /** Starts the next exclusive handler, if one has been held back and may start. */
+  resumeExclusive(): void {
+    if (this.backlog(false).historyLength > 0) this.#deliverInOrder();
+  }
+
   clear(): void {
     if (this.isUnused) return;
     for (const box of this.#boxes.values()) {
@@ -290,9 +315,13 @@ export class Signals {
     return counted;
   }
 
-  /** Returns the mailbox with the oldest buffered message that has a handler. */
+  /** Returns the mailbox with the oldest buffered message whose handler may start. */
   #firstBuffered(): Mailbox | undefined {
-    return this.#oldest((box) => this.#handlerOf(box) !== null);
+    return this.#oldest((box) => {
+      const handler = this.#handlerOf(box);
+      if (handler?.isExclusive !== true) return handler !== null;
+      return !this.isLocked && this.#host.holdsExclusive?.() !== true;
+    });
   }
 
   #oldest(isWanted: (box: Mailbox) => boolean): Mailbox | undefined {
@@ -309,6 +338,11 @@ export class Signals {
   #deliverToHandler(box: Mailbox, received: ReceivedSignal): boolean {
     const handler = this.#handlerOf(box);
     if (handler === null) return false;
+    if (handler.isExclusive === true) {
+      box.buffered.push(copyForBuffer(received));
+      this.#deliverInOrder();
+      return true;
+    }
     // Keep the order: a newly registered handler is about to receive the buffered messages.
     if (box.buffered.length > 0 || this.verdict !== null)
       box.buffered.push(copyForBuffer(received));
@@ -319,7 +353,7 @@ export class Signals {
   async #deliverBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
     // Let the function run to its next await first.
     await Promise.resolve();
-    if ((this.#host.rules ?? 0) >= 1) this.#deliverInOrder();
+    if ((this.#host.rules ?? 0) >= 1 || handler.isExclusive === true) this.#deliverInOrder();
     else while (box.handler === handler && box.buffered.length > 0) this.#deliverNext(box);
   }
 
@@ -360,21 +394,29 @@ export class Signals {
     const scope = handler.scope.openNumbered(countedAs(kind, name), number);
     this.#running += 1;
     this.#host.handlerStarted();
-    void this.#run(scope, () => handler.handle(scope, payload, received));
+    const isExclusive = handler.isExclusive === true;
+    if (isExclusive) this.isLocked = true;
+    void this.#run(scope, () => handler.handle(scope, payload, received), isExclusive);
   }
 
   /** Calls the handler synchronously; never rejects. */
-  async #run(scope: Scope, call: () => unknown): Promise<void> {
+  async #run(scope: Scope, call: () => unknown, isExclusive: boolean): Promise<void> {
     let failure: { readonly error: unknown } | null = null;
     try {
       await call();
     } catch (error) {
       failure = { error };
     }
-    this.#running -= 1;
     this.scopeEnded(scope);
     scope.end();
-    if (failure === null) this.#host.handlerEnded();
+    if (isExclusive) {
+      // This call still counts as running, so that the run cannot end between two handlers.
+      if (failure !== null) this.#host.handlerFailed(failure.error, scope);
+      this.isLocked = false;
+      this.resumeExclusive();
+    }
+    this.#running -= 1;
+    if (failure === null || isExclusive) this.#host.handlerEnded();
     else this.#host.handlerFailed(failure.error, scope);
   }
 }

@@ -3,7 +3,7 @@
  * computes it, the leader commits it, and it can be read later.
  *
  * Invariant: a validator never runs in a replay. It runs before the update is in the log or, for an update that was accepted before the
- * function was called, on the leader when the update's turn comes; that verdict is in the history.
+ * function was called, or that is exclusive, on the leader when the update's turn comes; that verdict is in the history.
  */
 import { optionsObject } from "../../api/options.ts";
 import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../errors/index.ts";
@@ -15,7 +15,7 @@ import { NEVER, type Operation } from "./operation.ts";
 import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
-import { assertFunction } from "./scope-calls.ts";
+import { assertFunction, booleanOf } from "./scope-calls.ts";
 import type { ReceivedSignal } from "./signals.ts";
 
 /** The validator and handler of an update. */
@@ -23,10 +23,12 @@ export interface UpdateHandling {
   readonly validate: ((input: unknown) => unknown) | undefined;
   /** Receives the scope of its call. */
   readonly handle: (scope: Scope, input: unknown) => unknown;
+  readonly isExclusive: boolean;
 }
 
 /** The argument of `ctx.onUpdate`. */
 export interface UpdateFunctions<Ctx> {
+  readonly exclusive?: boolean | undefined;
   readonly validate?: ((input: unknown) => unknown) | undefined;
   readonly handle: (ctx: Ctx, input: unknown) => unknown;
 }
@@ -34,9 +36,14 @@ export interface UpdateFunctions<Ctx> {
 /** Checks the argument of `ctx.onUpdate`. @throws {InvalidArgumentError} */
 export function checkUpdateHandler(handler: object): void {
   const field = "ctx.onUpdate: handler";
-  const { validate, handle } = optionsObject<Partial<UpdateFunctions<never>>>(field, handler, {
-    known: ["validate", "handle"],
-  });
+  const { validate, handle, exclusive } = optionsObject<Partial<UpdateFunctions<never>>>(
+    field,
+    handler,
+    {
+      known: ["exclusive", "validate", "handle"],
+    },
+  );
+  if (exclusive !== undefined) booleanOf(exclusive, `${field}.exclusive`);
   if (validate !== undefined) assertFunction(validate, `${field}.validate`);
   assertFunction(handle, `${field}.handle`);
 }
@@ -45,20 +52,24 @@ export function checkUpdateHandler(handler: object): void {
 export function handleUpdates(
   { executor, scope }: ScopeCalls,
   name: string,
-  { validate, handle }: UpdateHandling,
+  { validate, handle, isExclusive }: UpdateHandling,
 ): void {
   if (executor.isDropped) return;
+  const verdict =
+    validate && ((received: ReceivedSignal) => verdictOn(executor, received, validate));
   const handler = {
     scope,
     validate,
-    validateLater:
-      validate && ((received: ReceivedSignal) => verdictOn(executor, received, validate)),
+    isExclusive,
+    validateLater: isExclusive ? undefined : verdict,
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
+      const refusal =
+        isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
       const outcome = await outcomeOf(executor, name, async () => {
-        if (received.refusal === undefined) return handle(inner, input);
+        if (refusal === undefined) return handle(inner, input);
         const { workflowId } = executor.run;
-        throw new UpdateRefusedError({ workflowId, updateName: name, cause: received.refusal });
+        throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });
       });
       // The handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
@@ -169,7 +180,10 @@ export function validateUpdate(
     const known = executor.signals.handled("update");
     throw new HandlerNotFoundError({ workflowId, call: `update ${JSON.stringify(name)}`, known });
   }
-  const validate = handler?.validate;
+  // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
+  const isExclusive = handler?.isExclusive === true;
+  const isBehind = isExclusive && (executor.signals.isLocked || executor.isHeld);
+  const validate = isBehind ? undefined : handler?.validate;
   if (validate !== undefined) {
     try {
       // The validator cannot see the effect of a held update, so it could accept two that conflict.
@@ -180,7 +194,7 @@ export function validateUpdate(
     }
   }
   const { isCalled, rules } = executor.call;
-  const found = !isCalled && rules >= 2 ? "early" : validate !== undefined;
+  const found = !isCalled && rules >= 2 ? "early" : validate !== undefined && !isExclusive;
   return encodeChecked(isChecked ? [found, input] : found, { field: VERDICT, limitBytes: Infinity })
     .payload;
 }

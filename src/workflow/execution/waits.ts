@@ -1,6 +1,8 @@
 /** Waits for signals and for conditions on local state, and registration of signal handlers. */
 
 import { types } from "node:util";
+import type { SignalHandler } from "../../api/context.ts";
+import { optionsObject } from "../../api/options.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { Signal, Update } from "../../model/command.ts";
 import { assertWellFormed, SCHEDULE_WORKFLOW } from "../../model/names.ts";
@@ -10,7 +12,7 @@ import type { RunExecutor } from "./executor.ts";
 import { NEVER, Operation, type OperationWork } from "./operation.ts";
 import { suppressUnhandled, whenObservedAgain } from "./promise-listeners.ts";
 import { countedAs, type Scope } from "./scope.ts";
-import { assertFunction, type ScopeCalls, waitWork } from "./scope-calls.ts";
+import { assertFunction, booleanOf, type ScopeCalls, waitWork } from "./scope-calls.ts";
 import type { EventPosition, ReceivedSignal } from "./signals.ts";
 
 /** `ctx.condition`. */
@@ -139,15 +141,35 @@ function settleWait(
   }
 }
 
+/** Checks the argument of `ctx.onSignal`. @throws {InvalidArgumentError} */
+export function checkSignalHandler<Ctx, P>(
+  handler: SignalHandler<Ctx, P> | SignalHandler<Ctx, P>["handle"],
+): { readonly handle: SignalHandler<Ctx, P>["handle"]; readonly isExclusive: boolean } {
+  const field = "ctx.onSignal: handler";
+  const { handle, exclusive = false } =
+    typeof handler === "object" && (handler as unknown) !== null
+      ? optionsObject(field, handler, { known: ["exclusive", "handle"] })
+      : { handle: handler };
+  assertFunction(handle, "ctx.onSignal: handle");
+  const isExclusive = booleanOf(exclusive, `${field}.exclusive`);
+  return { handle: handle as SignalHandler<Ctx, P>["handle"], isExclusive };
+}
+
+interface SignalHandling {
+  readonly handle: (scope: Scope, payload: unknown) => void | Promise<void>;
+  readonly isExclusive: boolean;
+}
+
 /** `ctx.onSignal`. `handle` receives the scope of its call. */
 export function handleSignals(
   { executor, scope }: ScopeCalls,
   name: string,
-  handle: (scope: Scope, payload: unknown) => void | Promise<void>,
+  { handle, isExclusive }: SignalHandling,
 ): void {
   if (executor.isDropped) return;
   executor.signals.handle(name, {
     scope,
+    isExclusive,
     handle: (inner, payload) => {
       const decoded = executor.decode(() => decodePayload(payload, `signal ${name}`));
       return decoded.then((value) => handle(inner, value));

@@ -1,0 +1,230 @@
+/** Goal: exclusive handlers run one at a time, and lose no message. Method: accounts whose handlers read, await and write. */
+import { defineGraph, defineWorkflow, query, signal, update } from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
+import { IS_FULL, IS_SLOW } from "../support/suite.ts";
+import {
+  CALL_MODES,
+  errorOf,
+  eventsOf,
+  openIn,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
+
+interface State {
+  balance: number;
+  booked: number[];
+  bookingMs?: number;
+}
+
+const EMPTY: State = { balance: 0, booked: [] };
+
+const account = defineWorkflow(
+  {
+    name: "account",
+    version: 1,
+    signals: { deposit: signal<number>(), close: signal(), renew: signal() },
+    updates: { book: update<(amount: number) => number>() },
+    queries: { state: query<() => State>() },
+  },
+  async (ctx, state: State) => {
+    const book = async (scoped: typeof ctx, amount: number): Promise<number> => {
+      const { balance } = state;
+      await scoped.sleep(state.bookingMs ?? "1s");
+      if (amount === 0) throw new RangeError("nothing to book");
+      state.balance = await scoped.step("book", () => balance + amount);
+      state.booked.push(amount);
+      return state.balance;
+    };
+    ctx.onQuery("state", () => state);
+    ctx.onSignal("deposit", {
+      exclusive: true,
+      handle: async (scoped, amount) => void (await book(scoped, amount)),
+    });
+    ctx.onUpdate("book", {
+      exclusive: true,
+      validate: (amount) => {
+        if (state.balance + amount < 0) throw new RangeError("not covered");
+      },
+      handle: book,
+    });
+    const isClosed = await Promise.race([
+      ctx.waitForSignal("close").then(() => true),
+      ctx.waitForSignal("renew").then(() => false),
+      ctx.condition(() => ctx.history.continueAsNewSuggested).then(() => false),
+    ]);
+    return isClosed ? state : ctx.continueAsNew(state);
+  },
+);
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
+const codeOf = (error: { code: string }): string => error.code;
+
+describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
+  scenario(mode, "signals and updates take turns, and the run ends after the last", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, EMPTY);
+    await run.signal("deposit", 1);
+    const second = await run.startUpdate("book", { input: 2 });
+    await run.signal("deposit", 3);
+    await run.startUpdate("book", { input: 4 });
+    await run.signal("close");
+    await runtime.restart();
+    expect(await run.waitForCompletion()).toEqual({ balance: 10, booked: [1, 2, 3, 4] });
+    expect(await second.result()).toBe(3);
+  });
+
+  scenario(
+    mode,
+    "a validator sees all earlier handlers, and an error passes the turn",
+    async () => {
+      await using runtime = await openIn(mode, [account]);
+      const run = await runtime.startWorkflow(account, EMPTY);
+      const before = await eventsOf(run);
+      expect(await errorOf(run.update("book", -1))).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
+      expect(await eventsOf(run)).toEqual(before);
+      const started = [];
+      for (const input of [100, 0, -80, -80, -20])
+        started.push(await run.startUpdate("book", { input }));
+      const results = await Promise.all(started.map((one) => one.result().catch(codeOf)));
+      expect(results).toEqual([100, "ERR_UPDATE_FAILED", 20, "ERR_UPDATE_REFUSED", 0]);
+    },
+  );
+
+  scenario(mode, "waiting messages go to the next run in order", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, EMPTY, { startDelay: "1m" });
+    await run.signal("deposit", 1);
+    const second = await run.startUpdate("book", { input: 2 });
+    await run.signal("renew");
+    await run.signal("deposit", 3);
+    expect(await second.result()).toBe(3);
+    await run.signal("close");
+    expect(await run.waitForCompletion()).toEqual({ balance: 6, booked: [1, 2, 3] });
+    expect(await eventsOf(run)).toContain("Checkpoint update:book#0/step:book#0");
+    expect((await run.describe()).runNumber).toBe(2);
+  });
+
+  scenario(mode, "a cancellation answers the waiting updates", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, EMPTY);
+    await run.pause();
+    await run.signal("deposit", 1);
+    const waiting = await run.startUpdate("book", { input: 2 });
+    await run.cancel();
+    expect((await errorOf(waiting.result())).cause).toMatchObject({ name: "CancelledError" });
+    await errorOf(run.waitForCompletion());
+    expect((await run.describe()).status).toBe("cancelled");
+  });
+
+  // A replay after every event takes quadratic time.
+  const isLarge = IS_FULL ? mode.replay !== "always" : IS_SLOW && mode.name === "M1";
+  const count = isLarge ? 1000 : 30;
+  scenario(
+    mode,
+    "concurrent top-ups over several continuations give the exact balance",
+    async () => {
+      await using runtime = await openIn(mode, [account], { historyEventsMax: count * 2 });
+      const run = await runtime.startWorkflow(account, { ...EMPTY, bookingMs: 100 });
+      const balances = await Promise.all(upTo(count).map(() => run.update("book", 10)));
+      expect(balances.toSorted((one, other) => one - other)).toEqual(
+        upTo(count).map((n) => n * 10),
+      );
+      expect((await run.query("state")).balance).toBe(count * 10);
+      const { runNumber } = await run.describe();
+      expect(runNumber).toBeGreaterThan(3);
+      // Half of the history is backlog. That must not make each run continue after one message.
+      expect(runNumber).toBeLessThan(10);
+    },
+  );
+});
+
+scenariosAreWhole();
+
+test("under a steady stream of signals the run continues, and keeps their order", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [account], historyEventsMax: 100 });
+  const run = await runtime.startWorkflow(account, EMPTY);
+  for (const amount of upTo(100)) {
+    await run.signal("deposit", amount);
+    await runtime.sleep("800ms");
+  }
+  expect((await run.describe()).runNumber).toBeGreaterThan(3);
+  await runtime.sleep("1m");
+  expect((await run.query("state")).booked).toEqual(upTo(100));
+});
+
+test("a signal handler that throws fails the run, and the next does not start", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [account] });
+  const run = await runtime.startWorkflow(account, EMPTY);
+  for (const amount of [0, 1]) await run.signal("deposit", amount);
+  expect((await errorOf(run.waitForCompletion())).cause).toMatchObject({ name: "RangeError" });
+  expect(runtime.executions("book")).toBe(0);
+});
+
+test("a continuing run starts an exclusive handler that another handler waits for", async () => {
+  const gate = defineWorkflow({ name: "gate", version: 1 }, async (ctx, opened: number[]) => {
+    if (ctx.runNumber > 1) return opened;
+    ctx.onSignal<number>("open", {
+      exclusive: true,
+      handle: (scoped, id) => scoped.sleep("1s").then(() => void opened.push(id)),
+    });
+    ctx.onSignal("pass", async (scoped) => {
+      await scoped.sleep("1m");
+      await scoped.condition(() => opened.length === 2);
+    });
+    await ctx.waitForSignal("renew");
+    return ctx.continueAsNew(opened);
+  });
+  await using runtime = await TestRuntime.open({ workflows: [gate] });
+  const run = await runtime.startWorkflow(gate, []);
+  for (const id of [1, 2]) await run.signal("open", id);
+  await run.signal("pass");
+  await run.signal("renew");
+  expect(await run.waitForCompletion()).toEqual([1, 2]);
+});
+
+test("a flow of a graph has exclusive handlers", async () => {
+  const graph = defineGraph<{ sum: number }, { add: undefined }>({
+    name: "adder",
+    version: 1,
+    nodes: {
+      add: {
+        flow: async (ctx) => {
+          let [sum, count] = [0, 0];
+          ctx.onSignal("add", {
+            exclusive: true,
+            handle: async (scoped, amount) => {
+              sum += await scoped.sleep("1s").then(() => amount as number);
+              count += 1;
+            },
+          });
+          await ctx.condition(() => count === 3);
+          return { update: { sum } };
+        },
+      },
+    },
+  });
+  await using runtime = await TestRuntime.open({ workflows: [graph] });
+  const input = { initialState: { sum: 0 }, initialNodes: [{ nodeName: "add" as const }] };
+  const run = await runtime.startWorkflow(graph, input, { workflowId: "sum" });
+  await Promise.all([10, 10, 10].map((amount) => runtime.getRun("sum").signal("add", amount)));
+  expect(await run.waitForCompletion()).toEqual({ sum: 30 });
+});
+
+test.each([
+  { call: "onSignal", handler: { exclusive: 1, handle() {} }, field: "handler.exclusive" },
+  { call: "onSignal", handler: { exclusiv: true, handle() {} }, field: "exclusiv" },
+  { call: "onSignal", handler: { exclusive: true }, field: "ctx.onSignal: handle" },
+  { call: "onUpdate", handler: { exclusive: "yes", handle() {} }, field: "handler.exclusive" },
+])("$call refuses a bad $field", async ({ call, handler, field }) => {
+  const odd = defineWorkflow({ name: "odd", version: 1 }, async (ctx) => {
+    Reflect.apply(ctx[call as "onSignal"], ctx, ["a", handler]);
+    await ctx.sleep(1);
+  });
+  await using runtime = await TestRuntime.open({ workflows: [odd] });
+  const { cause } = await errorOf(runtime.runWorkflow(odd));
+  expect(cause).toMatchObject({ code: "ERR_INVALID_ARGUMENT" });
+  expect((cause as Error).message).toContain(field);
+});
