@@ -4,6 +4,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { type Command, decodeCommand, type Failure } from "../model/command.ts";
 import type { StackFrame } from "./answers.ts";
 import type { CheckedOptions } from "./serve-options.ts";
+import { originalPosition } from "./source-maps.ts";
 
 /** `at name (location)` or `at location`. */
 const CALL = /^\s+at (?:async )?(?:(.*?) \((.+):(\d+):(\d+)\)|(.+):(\d+):(\d+))$/;
@@ -40,20 +41,35 @@ function frameOf(text: string, editor: CheckedOptions["editor"]): StackFrame | n
   if (found === null) return null;
   // The engine calls the function of a step as the method `fn` of an object, and V8 names an anonymous one after the call of `step`.
   const name = (found[1] ?? "").replace(/^.*\.step\..*|^Object\.(fn$)?| \[as \w+\]$/g, "");
-  const [location = "", line, column] = found.slice(found[2] === undefined ? 5 : 2);
-  const path = pathOf(location);
-  const url = isAbsolute(path) && !/^[\\/]{2}/.test(path) ? pathToFileURL(path) : null;
-  const isOwn = OWN_FOLDER !== undefined && url?.href.startsWith(OWN_FOLDER) === true;
-  const isLibrary = isOwn || LIBRARY.test(path);
+  const [location = "", lineText, columnText] = found.slice(found[2] === undefined ? 5 : 2);
+  const compiled = {
+    location: pathOf(location),
+    line: Number(lineText),
+    column: Number(columnText),
+  };
+  const compiledUrl = localUrl(compiled.location);
+  const isOwn = OWN_FOLDER !== undefined && compiledUrl?.href.startsWith(OWN_FOLDER) === true;
+  const isInLibrary = isOwn || LIBRARY.test(compiled.location);
+  const original = compiledUrl === null || isInLibrary ? null : originalPosition(compiled);
+  const { location: source, line, column } = original ?? compiled;
+  const path = pathOf(source);
+  const url = localUrl(path);
+  // A bundle has the code of libraries too.
+  const isLibrary = isInLibrary || LIBRARY.test(path);
   const inside = url === null ? path : relative(process.cwd(), path);
   const frame = {
     name,
     file: inside.startsWith(`..${sep}`) ? path : inside,
-    line: Number(line),
+    line,
     isLibrary,
   };
   if (editor === "none" || url === null) return frame;
   return { ...frame, url: `${editor}://file${url.pathname}:${line}:${column}` };
+}
+
+/** Returns null unless the path is absolute and on this machine. */
+function localUrl(path: string): URL | null {
+  return isAbsolute(path) && !/^[\\/]{2}/.test(path) ? pathToFileURL(path) : null;
 }
 
 function pathOf(location: string): string {
