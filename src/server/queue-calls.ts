@@ -119,9 +119,11 @@ function listedQueue(name: string, view: QueueView | undefined, registry: Regist
   const inCode = registry.limitsOf(name);
   const longestKeys: ListedQueue["longestKeys"][number][] = [];
   for (const [key, { waiting, running }] of view?.keys ?? []) {
-    if (waiting <= (longestKeys[LONGEST_KEYS - 1]?.waiting ?? -1)) continue;
+    const last = longestKeys[LONGEST_KEYS - 1];
+    if (last !== undefined && (waiting - last.waiting || running - last.running) <= 0) continue;
     longestKeys.push({ key: key || null, waiting, running });
-    longestKeys.sort((one, other) => other.waiting - one.waiting).splice(LONGEST_KEYS);
+    longestKeys.sort((one, other) => other.waiting - one.waiting || other.running - one.running);
+    longestKeys.splice(LONGEST_KEYS);
   }
   return {
     name,

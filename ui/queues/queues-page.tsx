@@ -77,7 +77,7 @@ function Card({ queue, onToggle }: { readonly queue: Queue; readonly onToggle: (
 
 function Keys({ queue: { longestKeys, keyCount } }: { readonly queue: Queue }) {
   if (longestKeys.every(({ key }) => key === null)) return null;
-  const most = Math.max(1, longestKeys[0]?.waiting ?? 0);
+  const most = Math.max(1, ...longestKeys.map(({ waiting, running }) => waiting + running));
   return (
     <section>
       <h3>
@@ -92,7 +92,8 @@ function Keys({ queue: { longestKeys, keyCount } }: { readonly queue: Queue }) {
               {key ?? <i>no key</i>}
             </span>
             <span class="track">
-              <i style={{ width: `${(100 * waiting) / most}%` }} />
+              {waiting > 0 && <i class="waiting" style={{ width: `${(100 * waiting) / most}%` }} />}
+              {running > 0 && <i style={{ width: `${(100 * running) / most}%` }} />}
             </span>
             <span class="summary">
               {waiting.toLocaleString("en")} waiting, {running.toLocaleString("en")} running
