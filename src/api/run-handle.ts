@@ -33,6 +33,7 @@ import {
 } from "./run.ts";
 import type {
   CallBounds,
+  ForkRequest,
   RunEnding,
   RunTarget,
   StartedUpdate,
@@ -205,6 +206,17 @@ export class RunHandle {
   }
 
   async fork(options?: ForkOptions): Promise<RunHandle> {
+    const { request, bounds, workflow } = await this.checkedFork(options);
+    const forked = await this.#dependencies.service.fork(this.#target, request, bounds);
+    return new RunHandle(this.#dependencies, { ...forked, started: true, workflow, follow: true });
+  }
+
+  /** @internal Checks the options of a fork, and its input against the workflow's schema. */
+  async checkedFork(options: ForkOptions | undefined): Promise<{
+    readonly request: ForkRequest;
+    readonly bounds: CallBounds;
+    readonly workflow: { readonly name: string; readonly version: number };
+  }> {
     const given = forkOptions(options);
     const bounds = this.#bounds("fork", given);
     const { service } = this.#dependencies;
@@ -215,8 +227,7 @@ export class RunHandle {
     const { from = null, workflowId = null, version: workflowVersion = null } = given;
     const { keepSignals = true, queued = false, children = "restart" } = given;
     const request = { from, workflowId, workflowVersion, input, keepSignals, queued, children };
-    const forked = await service.fork(this.#target, request, bounds);
-    return new RunHandle(this.#dependencies, { ...forked, started: true, workflow, follow: true });
+    return { request, bounds, workflow };
   }
 
   async describe(options?: DescribeOptions): Promise<RunDescription> {

@@ -1,6 +1,7 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
 import type { BulkRequest } from "../view/causes.ts";
+import { type ForkPreviewAnswer, previewTexts } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
 import { repairCause } from "./causes.ts";
@@ -30,6 +31,7 @@ export interface ForkFlags extends ChangeFlags {
   readonly id?: string | undefined;
   readonly signals: boolean;
   readonly queued?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
 }
 
 /** Text printed for a run after each command. */
@@ -71,6 +73,10 @@ export async function rerun(workflowIds: readonly string[], flags: ChangeFlags):
 
 /** Forks runs, by default from where they failed. @throws {CommandError} */
 export async function fork(workflowIds: readonly string[], flags: ForkFlags): Promise<void> {
+  if (flags.dryRun && flags.cause !== undefined && workflowIds.length === 0) {
+    await previewCause(flags.cause, flags);
+    return;
+  }
   if (await repairedCause("fork", workflowIds, flags)) return;
   const { from, id: workflowId, signals } = flags;
   if (workflowId !== undefined && workflowIds.length > 1) {
@@ -86,7 +92,38 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     queued: flags.queued,
     children: flags.children,
   };
-  await startEach("fork", { workflowIds, body }, flags);
+  if (!flags.dryRun) return startEach("fork", { workflowIds, body }, flags);
+  await forEach(workflowIds, flags, async (client, id) => {
+    const request = { query: { run: flags.run }, body };
+    const preview = await client.request<ForkPreviewAnswer>(
+      runPath(id, "fork", "preview"),
+      request,
+    );
+    writeLines(
+      flags.json ? jsonLines([{ workflowId: id, ...preview }]) : previewLines(id, preview),
+    );
+  });
+}
+
+async function previewCause(cause: string, flags: ForkFlags): Promise<void> {
+  const client = await ApiClient.open(flags);
+  const body = { cause, children: flags.children };
+  const preview = await client.request<ForkPreviewAnswer>("/forks/preview", { body });
+  const { runs } = preview;
+  if (runs === 0) {
+    throw new CommandError(
+      `No runs of the cause ${cause} can be forked; see raftwork causes`,
+      EXIT.notFound,
+    );
+  }
+  const subject = runs === 1 ? "1 run" : `${runs} runs`;
+  writeLines(flags.json ? jsonLines([preview]) : previewLines(subject, preview));
+}
+
+function previewLines(subject: string, preview: ForkPreviewAnswer): string[] {
+  const { title, steps, notes } = previewTexts(preview);
+  const lines = steps.map((step) => `  ${oneLine(step)}`);
+  return [`${oneLine(subject)}  ${title}`, ...lines, ...notes.map((note) => oneLine(note))];
 }
 
 /** With `--cause`, repairs its runs and returns true. @throws {CommandError} unless there is either a cause or a workflow id. */

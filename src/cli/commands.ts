@@ -260,6 +260,17 @@ function addMessages(raftwork: Command): void {
       const { query } = await import("./messages.ts");
       await query({ workflowId, name, value }, flags);
     });
+  for (const [what, last, description] of [
+    ["resolve", "[value]", "resolve a waiting promise, by name or key, with a JSON value"],
+    ["reject", "<message>", "reject a waiting promise, by name or key"],
+  ] as const) {
+    withRunFlags(
+      raftwork.command(`${what} <id> <promise> ${last}`).description(description),
+    ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
+      const { settle } = await import("./messages.ts");
+      await settle(what, { workflowId, name, value }, flags);
+    });
+  }
 }
 
 /** Arguments after the name of a signal, update or query. */
@@ -298,9 +309,7 @@ function addChanges(raftwork: Command): void {
       });
   }
   withRunFlags(
-    raftwork
-      .command("fork [id...]")
-      .description("resume runs from their failure in new runs; completed steps do not run again"),
+    raftwork.command("fork [id...]").description("resume runs from their failure in new runs"),
   )
     .option("--from <place>", "first step to run again, such as step:charge#0, or an event index")
     .option("--workflow-version <number>", "use this version of the workflow")
@@ -315,6 +324,12 @@ function addChanges(raftwork: Command): void {
       ).choices(["restart", "resume"]),
     )
     .option("--queued", "wait in the workflow's queue, within its limits")
+    .addOption(
+      new Option(
+        "--dry-run",
+        "name the completed steps that would run again, and start nothing",
+      ).conflicts("quiet"),
+    )
     .option("-q, --quiet", "print ids only")
     .action(async (ids: readonly string[], flags: ForkFlags) => {
       const { fork } = await import("./changes.ts");
@@ -335,6 +350,13 @@ function addChanges(raftwork: Command): void {
 
 function addQueues(raftwork: Command): void {
   const queue = raftwork.command("queue").description("manage queues");
+  withServerFlags(queue.command("list").description("list queues with their run counts and limits"))
+    .addOption(consistencyOption())
+    .option("--watch", "refresh every second")
+    .action(async (flags: ServerFlags & OutputFlags) => {
+      const { listQueues } = await import("./queue.ts");
+      await listQueues(flags);
+    });
   withServerFlags(
     queue.command("describe <name>").description("show a queue's limits and run counts"),
   )

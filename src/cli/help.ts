@@ -4,7 +4,7 @@ import { type Command, Help } from "commander";
 /** Command names by heading, in the order in which they are printed. */
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   "Run a node:": ["start", "config", "replay"],
-  "Start and call runs:": ["run", "signal", "update", "query", "result"],
+  "Start and call runs:": ["run", "signal", "update", "query", "resolve", "reject", "result"],
   "Inspect runs:": [
     "list",
     "count",

@@ -1,4 +1,4 @@
-/** `raftwork signal`, `update` and `query`: messages to a run. */
+/** `raftwork signal`, `update`, `query`, `resolve` and `reject`: messages to a run. */
 import type { MessageAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { checkKey, jsonArgument } from "./arguments.ts";
@@ -29,6 +29,25 @@ export async function signal(message: MessageInput, flags: MessageFlags): Promis
   await client.request(path, { query: { run: flags.run }, body, key: checkKey(flags.key) });
   if (flags.json) writeLines(jsonLines([{ workflowId, done: true }]));
   else writeLines([`${oneLine(workflowId)}  received signal ${oneLine(name)}`]);
+}
+
+/** Settles a promise that a run waits for. To reject, `value` is the error's message. @throws {CommandError} */
+export async function settle(
+  what: "resolve" | "reject",
+  { workflowId, name, value }: MessageInput,
+  flags: MessageFlags,
+): Promise<void> {
+  const isResolve = what === "resolve";
+  const body = isResolve
+    ? { value: await jsonArgument(value, "value") }
+    : { error: { message: value } };
+  const client = await ApiClient.open(flags);
+  const path = runPath(workflowId, "promises", name, what);
+  await client.request(path, { query: { run: flags.run }, body });
+  const done = `${isResolve ? "resolved" : "rejected"} promise ${oneLine(name)}`;
+  writeLines(
+    flags.json ? jsonLines([{ workflowId, done: true }]) : [`${oneLine(workflowId)}  ${done}`],
+  );
 }
 
 /** Sends an update and prints its result. @throws {CommandError} with exit code 1 if the handler fails. */

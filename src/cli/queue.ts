@@ -1,5 +1,5 @@
-/** `raftwork queue describe`, `pause`, `resume` and `limit`: queues of runs. */
-import type { QueueAnswer, QueueLimitsAnswer } from "../server/answers.ts";
+/** `raftwork queue list`, `describe`, `pause`, `resume` and `limit`: queues of runs. */
+import type { QueueAnswer, QueueLimitsAnswer, QueuesAnswer } from "../server/answers.ts";
 import { limitsText } from "../view/queue.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { durationArgument, integerArgument } from "./arguments.ts";
@@ -27,6 +27,31 @@ const HEADINGS = [
   { name: "RUNNING", isFigure: true },
 ] as const;
 
+/** Lists the queues. @throws {CommandError} */
+export async function listQueues(flags: ServerFlags & OutputFlags): Promise<void> {
+  const client = await ApiClient.open(flags);
+  const screen = new Screen();
+  const headings = [{ name: "QUEUE" }, ...HEADINGS.slice(1), { name: "STATE" }, { name: "LIMITS" }];
+  await screen.show(async () => {
+    const { queues } = await client.request<QueuesAnswer>("/queues");
+    if (flags.json) return { lines: jsonLines(queues) };
+    if (queues.length === 0) return { lines: [], notes: ["No queues found."] };
+    const rows = queues.map((queue) => {
+      const { name, waiting, running, isPaused, isDefined } = queue;
+      const state = isPaused ? "paused" : isDefined ? "active" : "unused";
+      return [name, `${waiting}`, `${running}`, state, limitsLine(queue)];
+    });
+    return { lines: tableLines(headings, rows, screen) };
+  }, flags.watch);
+}
+
+function limitsLine({
+  limits,
+  areLimitsSet,
+}: Pick<QueueAnswer, "limits" | "areLimitsSet">): string {
+  return limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (overridden)" : "");
+}
+
 /** Prints the status of a queue. @throws {CommandError} */
 export async function describeQueue(name: string, flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
@@ -35,11 +60,11 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
     const queue = await client.request<QueueAnswer>(pathOf("queues", name));
     const warnings = await undefinedNotes(client, queue);
     if (flags.json) return { lines: jsonLines([queue]), notes: warnings };
-    const { waiting, running, isPaused, limits, areLimitsSet, keys } = queue;
+    const { waiting, running, isPaused, keys } = queue;
     const counts = `${waiting} waiting, ${running} running`;
     const notes = [
       isPaused ? `${counts}; the queue is paused` : counts,
-      limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (overridden)" : ""),
+      limitsLine(queue),
       ...warnings,
     ];
     const rows = (keys ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);

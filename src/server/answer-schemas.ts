@@ -142,6 +142,7 @@ const rowEntries = {
     v.array(v.object({ id: v.string(), toolName: v.string(), input: v.optional(value) })),
   ),
   isHeld: v.optional(v.literal(true)),
+  isEvicted: v.optional(v.literal(true)),
 };
 
 const runRow: v.GenericSchema<RunRow> = v.object(rowEntries);

@@ -20,6 +20,7 @@ import type { RunMatch } from "../util/search-text.ts";
 import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
 
 export type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
+export type { ForkPreviewAnswer, RepeatedStep } from "../view/fork-preview.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
@@ -146,6 +147,8 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly approvals?: readonly ApprovalAnswer[] | undefined;
   /** Present on a running run while the cluster is held: none of its steps starts. */
   readonly isHeld?: true | undefined;
+  /** Present on a running run that is not in this node's memory: `pendingOperations` omits its waits that have no timeout. */
+  readonly isEvicted?: true | undefined;
 }
 
 /** A child of a run. */

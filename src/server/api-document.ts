@@ -37,6 +37,7 @@ const PART_TEXTS: Readonly<Record<string, string>> = {
   id: "Workflow id, percent-encoded; or ~ followed by the id in base64url, which `.` and `..` require",
   schedule: "Schedule id, encoded like a workflow id",
   promiseId: "Id of the promise, as ctx.promise returns it",
+  promise: "Name of a promise that the run waits for, or its operation key; percent-encoded",
   bulkId: "Id of the bulk operation",
   updateId: "Id of the update, percent-encoded",
   name: "Name of the signal, query or update, percent-encoded",

@@ -223,10 +223,8 @@ export class ServerApp {
     const limitBytes = 2 * node.core.payloadBytesMax + BODY_EXTRA_BYTES;
     const body = route.body === undefined ? {} : await bodyOf(request, route.body, limitBytes);
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
-    const client =
-      key && route.idempotencyKey !== undefined
-        ? node.runtime.forRequest(requestIdOf(route, path, key), key)
-        : node.runtime;
+    const callId = key && route.idempotencyKey !== undefined ? requestIdOf(route, path, key) : null;
+    const client = key && callId ? node.runtime.forRequest(callId, key) : node.runtime;
     const call = {
       ...this.#options,
       caller,
@@ -239,6 +237,7 @@ export class ServerApp {
       env,
       view,
       idempotencyKey: key || null,
+      requestId: callId,
       auditRun: (workflowId: string, outcome: string) =>
         this.#audit(route, { ...context, about: { workflowId } }, { id: auditId, outcome }),
     };

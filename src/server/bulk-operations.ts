@@ -176,7 +176,7 @@ export class BulkOperation {
 }
 
 /** True for a child whose parent has failed or was forked. The parent's fork restarts or resumes the child, so forking both would do its work twice. */
-function isLeftToParent(node: ServedNode, name: RunName): boolean {
+export function isLeftToParent(node: ServedNode, name: RunName): boolean {
   const link = parentOf(node, name);
   const parent = link && node.core.group.reader.findRun(link.workflowId, link.runNumber);
   return parent?.status === "failed" || parent?.forkedTo !== undefined;

@@ -114,10 +114,7 @@ export const causeRoutes: readonly Route[] = [
         throw new RoleTooLowError({ neededRole: "admin", role: caller.role });
       }
       if (body.reason) assertWellFormed(body.reason, "reason");
-      if (view.areHidden && body.filter.cause.includes("-")) {
-        const expected = "a caller who may see values, because this cause id depends on an error";
-        throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
-      }
+      checkCauseVisible(call, body.filter.cause);
       const operation = await call.bulk.start(call);
       return { status: 202, body: (await operation.check(node, view.areHidden)).answer };
     },
@@ -134,6 +131,13 @@ export const causeRoutes: readonly Route[] = [
     },
   }),
 ];
+
+/** @throws {RequestRefusedError} if the runs of a cause would reveal an error that is hidden from the caller. */
+export function checkCauseVisible({ view, caller }: Call, id: string): void {
+  if (!view.areHidden || !id.includes("-")) return;
+  const expected = "a caller who may see values, because this cause id depends on an error";
+  throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
+}
 
 /** Parameters of `GET /runs` that select the runs of a cause, or those that failed again after a bulk operation. */
 interface GroupQuery {

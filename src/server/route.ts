@@ -61,6 +61,8 @@ export interface RouteCall<Query, Body> extends RouteParts {
   readonly view: ValueView;
   /** The header `idempotency-key` or the parameter `requestId`; null without either. */
   readonly idempotencyKey: string | null;
+  /** The id that `client` gives its calls; null if it makes a new one for each. */
+  readonly requestId: Uint8Array | null;
   /** Writes an audit line for one of several runs that the request changes. */
   readonly auditRun: (workflowId: string, outcome: string) => void;
 }

@@ -5,6 +5,8 @@ import { approvalRoutes } from "./approval-routes.ts";
 import { backupRoute } from "./backup-route.ts";
 import { causeRoutes } from "./cause-routes.ts";
 import { clusterCalls, clusterReads } from "./cluster-routes.ts";
+import { forkPreviewRoutes } from "./fork-preview.ts";
+import { promiseRoutes } from "./promise-routes.ts";
 import { queueCalls } from "./queue-calls.ts";
 import { type Route, route } from "./route.ts";
 import { runCalls } from "./run-calls.ts";
@@ -20,6 +22,8 @@ export const ROUTES: readonly Route[] = [
   ...runReads,
   ...streamReads,
   ...runCalls,
+  ...promiseRoutes,
+  ...forkPreviewRoutes,
   ...approvalRoutes,
   ...causeRoutes,
   ...scheduleRoutes,

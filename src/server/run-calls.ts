@@ -4,8 +4,7 @@ import type { CallOptions, StartOptions } from "../api/run.ts";
 import type { RunHandle, UpdateHandle } from "../api/run-handle.ts";
 import { withValidated } from "../api/standard-schema.ts";
 import { WaitTimeoutError, WorkflowNotFoundError } from "../errors/index.ts";
-import { errorOf } from "../model/failure.ts";
-import { exactFailure, messageAnswer, startedAnswer, value } from "./answer-schemas.ts";
+import { messageAnswer, startedAnswer, value } from "./answer-schemas.ts";
 import type {
   ForkRunRequest,
   MessageAnswer,
@@ -18,7 +17,7 @@ import type {
 import { consistency, runSelection as query, wait } from "./query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
 import { type RunSelection, targetOf } from "./run-reads.ts";
-import { decodeInput, failureFrom, notTooDeep, shownValue, type ValueView } from "./values.ts";
+import { decodeInput, shownValue, type ValueView } from "./values.ts";
 
 const duration = v.union([v.number(), v.string()]);
 const valuesByName = v.record(v.string(), value);
@@ -51,7 +50,8 @@ const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
 const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
 const rerunBody: v.GenericSchema<unknown, { readonly version?: number | undefined }> =
   v.strictObject({ version: v.optional(v.number()) });
-const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
+/** Options of a fork. */
+export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
   from: v.optional(v.union([v.string(), v.number()])),
   workflowId: v.optional(v.string()),
   version: v.optional(v.number()),
@@ -249,32 +249,6 @@ export const runCalls: readonly Route[] = [
       const { input, ...choices } = call.body;
       const given = decodeInput(input, "input", call.view.isExact);
       return started(await runOf(call).fork({ ...choices, input: given }));
-    },
-  }),
-  route({
-    method: "POST",
-    path: "/promises/{promiseId}/resolve",
-    role: "operate",
-    summary: "Resolves a durable promise",
-    idempotencyKey: ONCE,
-    body: v.strictObject({ value: v.optional(value) }),
-    answers: { 204: null },
-    handle: ({ client, path, body, view }) => {
-      const given = decodeInput(body.value, "value", view.isExact);
-      return done(client.resolvePromise(path["promiseId"] ?? "", given));
-    },
-  }),
-  route({
-    method: "POST",
-    path: "/promises/{promiseId}/reject",
-    role: "operate",
-    summary: "Rejects a durable promise",
-    idempotencyKey: ONCE,
-    body: v.strictObject({ error: exactFailure }),
-    answers: { 204: null },
-    handle: ({ client, path, body }) => {
-      const error = notTooDeep("error", () => errorOf(failureFrom(body.error)));
-      return done(client.rejectPromise(path["promiseId"] ?? "", error));
     },
   }),
   route({

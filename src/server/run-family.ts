@@ -89,6 +89,12 @@ export class Children {
     return { children, childCount: this.#children.size };
   }
 
+  /** Returns the last run of the child that an operation has started; undefined if it is no longer stored. */
+  async find(run: RunView, key: string): Promise<RunView | undefined> {
+    const child = this.#children.get(key);
+    return child && (await this.#find(run, child));
+  }
+
   /** Returns the child's last run; undefined if it is no longer stored. */
   async #find(run: RunView, child: Child): Promise<RunView | undefined> {
     const { end, openId, runNumber, startedAt } = child;

@@ -3,7 +3,7 @@
  * `--enable-source-maps`. A file is read once: the process keeps running the code that it loaded.
  */
 import { readFileSync, statSync } from "node:fs";
-import nodeModule, { type SourceMap, type SourceMapping, type SourceMapPayload } from "node:module";
+import nodeModule, { type SourceMap, type SourceMapPayload, type SourceMapping } from "node:module";
 import { pathToFileURL } from "node:url";
 
 /** A position in a file. Line and column count from 1. */

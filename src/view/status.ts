@@ -25,6 +25,7 @@ export interface StatusInput
   readonly approvals?: readonly { readonly toolName: string }[] | undefined;
   /** True while the cluster is held. */
   readonly isHeld?: true | undefined;
+  readonly isEvicted?: true | undefined;
   /** The underlying error, without its wrappers; null if there is none. */
   readonly rootCause: string | null;
 }
@@ -139,7 +140,9 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   }
   if (due.length > 0)
     return { mark: "waits", text: `Waiting to start ${namesText(due)}`, cause: null };
-  if (operations.length === 0) return { mark: "works", text: "Running", cause: null };
+  // Only an idle run is evicted, but what it waits for may be unknown until it is loaded again.
+  if (operations.length === 0 && !run.isEvicted)
+    return { mark: "works", text: "Running", cause: null };
   return { mark: "waits", text: waitText(operations, now), cause: null };
 }
 

@@ -40,10 +40,18 @@ const print = defineWorkflow({ name: "print", version: 1 }, async (ctx, page: nu
   await ctx.step("render", render, { retry: { maximumAttempts: 1 } });
 });
 
+const offer = defineWorkflow({ name: "offer", version: 1 }, async (ctx) => {
+  const price = await ctx.promise("price").value;
+  await ctx.step("print", () => {});
+  await ctx.promise("signature").value.catch((error: Error) => {
+    throw new Error(`${String(price)} ${error.message}`);
+  });
+});
+
 let served: Served;
 let shell: Shell;
 beforeEach(async () => {
-  served = await openServed([cart, letter, print]);
+  served = await openServed([cart, letter, print, offer]);
   shell = new Shell(served.server.url);
 });
 afterEach(async () => {
@@ -156,4 +164,22 @@ test("runs are dismissed and deleted, by id and by cause", async () => {
   expect(await shell.run("raftwork delete p-2 --children")).toBe("p-2  deleted\n");
   expect(await shell.run(`raftwork delete --cause ${cause}`)).toBe("Deleted 1 run\n");
   expect(await shell.run("raftwork list -q")).toBe("p-1\n");
+});
+
+test("promises are settled by name, and a dry run names what a fork would repeat", async () => {
+  const run = await served.runtime.startWorkflow(offer, undefined, { workflowId: "o-1" });
+  expect(await shell.run("raftwork resolve o-1 price 12")).toBe("o-1  resolved promise price\n");
+  await expect.poll(async () => (await served.get("/runs/o-1")).text).toContain("signature");
+  expect(await shell.run("raftwork reject o-1 signature torn")).toBe(
+    "o-1  rejected promise signature\n",
+  );
+  await expect(run.waitForCompletion()).rejects.toThrow("12 torn");
+  expect(await shell.run("raftwork fork o-1 --from 0 --dry-run")).toBe(
+    "o-1  Completed steps that would run again:\n  offer / print\n",
+  );
+  const cause = "$(raftwork causes | tail -1 | cut -d' ' -f1)";
+  expect(await shell.run(`raftwork fork --cause ${cause} --dry-run`)).toBe(
+    "1 run  No completed step would run again.\n",
+  );
+  expect(await served.runtime.countRuns({})).toBe(1);
 });

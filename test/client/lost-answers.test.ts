@@ -330,6 +330,16 @@ const CHANGES: readonly Case[] = [
     call: async (id) => client.rejectPromise(await promiseOf(id), new Error("no")),
     after: ["RunStart,PromiseSettled"],
   },
+  ...Object.entries({ resolve: { value: 1 }, reject: { error: { message: "no" } } }).map(
+    ([action, body]): Case => ({
+      name: `${action} of a promise by its name over HTTP`,
+      routes: [`POST /runs/{id}/promises/{promise}/${action}`],
+      call: (id) => http("POST", `/runs/${id}/promises/go/${action}`, body),
+      meanwhile: replaceRun,
+      result: [204, ""],
+      after: ["RunStart,PromiseSettled,Terminate", "RunStart"],
+    }),
+  ),
   {
     name: "bulk call",
     routes: ["GET /runs", "POST /runs/{id}/signals/{name}"],

@@ -112,12 +112,12 @@ test("selected failed runs are forked into their queue", async () => {
   await row(page, declined.orderId).getByRole("checkbox").check();
   const bar = page.getByRole("region", { name: "Selected runs" });
   await bar.getByRole("button", { name: "Resume from failure" }).click();
-  const sent = page.waitForRequest("**/fork**");
+  const sent = page.waitForRequest(/\/fork\?/);
   await page
     .getByRole("dialog")
     .getByRole("button", { name: /^Resume 1 run from failure/ })
     .click();
-  expect((await sent).postDataJSON()).toEqual({ queued: true });
+  expect((await sent).postDataJSON()).toEqual({ queued: true, children: "resume" });
   await bar.getByText("Resume from failure: done for 1 run").waitFor();
   await page.context().close();
 });

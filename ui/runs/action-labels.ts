@@ -30,7 +30,7 @@ export const ACTION_LABELS: Readonly<Record<RunAction, ActionLabels>> = {
   },
   fork: {
     name: "Resume from failure",
-    text: "A new run with the same id starts from the failure. Completed steps do not run again. If the workflow has a queue, the new run is queued.",
+    text: "A new run with the same id starts from the failure. If the workflow has a queue, the new run is queued.",
     bulkLabel: (runs) => `Resume ${runs} from failure`,
   },
   dismiss: {

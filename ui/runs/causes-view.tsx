@@ -21,6 +21,7 @@ import { StatusIcon } from "../parts/icons.tsx";
 import { MenuItem, More } from "../parts/menu.tsx";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
 import { causes, causesError, causesWith, hideReport, reports, startBulk } from "./causes.ts";
+import { ForkPreview } from "./fork-preview.tsx";
 
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
 const CAUSES_MAX = 8;
@@ -133,7 +134,7 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
 }
 
 const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
-  fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue. Completed steps do not run again, unless they were undone.",
+  fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
   retry: "Each run makes its next attempt now.",
   dismiss: ACTION_LABELS.dismiss.text,
   delete: ACTION_LABELS.delete.text,
@@ -172,6 +173,9 @@ function BulkDialog({
         {cause.error}
       </p>
       <p>{BULK_TEXTS[action]}</p>
+      {action === "fork" && (
+        <ForkPreview path="/forks/preview" body={{ cause: cause.id, children: "resume" }} />
+      )}
       {action === "dismiss" && <Reason />}
       {action === "delete" && <ConfirmCount count={cause.count} />}
       {action === "fork" && cause.parents > 0 && (

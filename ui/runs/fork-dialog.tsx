@@ -12,6 +12,7 @@ import { runPath, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
 import { allows } from "./allowed.ts";
+import { ForkPreview } from "./fork-preview.tsx";
 import { refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
@@ -33,16 +34,19 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
     workflows.value?.workflows
       .find(({ name }) => name === workflowName)
       ?.versions.filter(({ nodeIds }) => nodeIds.length > 0) ?? [];
+  const id = useSignal(status === "running" ? `${workflowId}-fork` : "");
+  // The preview depends only on whether the id differs, so typing it causes no further requests.
+  const isSameId = ["", workflowId].includes(id.value.trim());
+  const chosen = useSignal<string | null>(null);
+  const keepSignals = useSignal(true);
+  const choices = {
+    ...(event === null ? {} : { from: event.index }),
+    keepSignals: keepSignals.value,
+    children: "resume",
+  };
   const submit = async (form: FormData): Promise<void> => {
-    const id = textField(form, "id");
     const version = Number(form.get("version") ?? workflowVersion);
-    const request = {
-      version,
-      ...(event === null ? {} : { from: event.index }),
-      ...(id === "" ? {} : { workflowId: id }),
-      keepSignals: form.get("signals") !== null,
-      children: "resume",
-    };
+    const request = { ...choices, version, workflowId: textField(form, "id") || undefined };
     const path = runPath(workflowId, "/fork");
     const fork = await send<StartedAnswer>(path, request, { params: { run: runNumber } });
     navigate({ run: fork.workflowId, number: null, at: null });
@@ -63,6 +67,11 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
           ? "A new run starts with the results of the completed steps. Only steps that failed or were undone run again."
           : "A new run starts with the results of the steps completed before this event. Only the later steps run again."}
       </p>
+      <ForkPreview
+        path={runPath(workflowId, "/fork/preview")}
+        run={runNumber}
+        body={{ ...choices, workflowId: isSameId ? undefined : "preview" }}
+      />
       <label>
         Workflow id
         {status === "running" ? " (required while this run is running)" : " (default: the same)"}
@@ -70,19 +79,28 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
           name="id"
           autocomplete="off"
           required={status === "running"}
-          value={status === "running" ? `${workflowId}-fork` : ""}
+          value={id.value}
+          onInput={({ currentTarget }) => (id.value = currentTarget.value)}
         />
       </label>
       <label>
         Version
-        <select name="version" value={`${workflowVersion}`}>
+        <select
+          name="version"
+          value={`${chosen.value ?? workflowVersion}`}
+          onChange={({ currentTarget }) => (chosen.value = currentTarget.value)}
+        >
           {versions.map(({ version }) => (
             <option key={version}>{version}</option>
           ))}
         </select>
       </label>
       <label class="check">
-        <input type="checkbox" name="signals" checked />
+        <input
+          type="checkbox"
+          checked={keepSignals.value}
+          onChange={() => (keepSignals.value = !keepSignals.value)}
+        />
         Also copy the signals received later
       </label>
     </Dialog>

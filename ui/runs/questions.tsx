@@ -1,20 +1,24 @@
-/** Cards for what a run needs from a person: the approval of a tool call, or a declared signal. */
+/** Cards for what a run needs from a person: the approval of a tool call, a declared signal, or the value of a promise. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import type {
   ApprovalAnswer,
   ApprovalsAnswer,
   AwaitedSignal,
+  RunAnswer,
   RunRow,
 } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
+import { occurrenceName, operationName } from "../../src/view/operation-name.ts";
 import { follow, linkTo, runAddress } from "../app/address.ts";
 import { errorText, read, runPath, send } from "../app/api.ts";
 import { mayOperate, me, onChanges } from "../app/live.ts";
+import { Dialog } from "../parts/dialog.tsx";
+import { textField } from "../parts/fields.ts";
 import { prettyText } from "../parts/pretty-text.ts";
 import { payloadOf, SchemaFields } from "./schema-fields.tsx";
 
-/** Number of cards above the run list. */
+/** Number of cards of one kind before "Show all". */
 const LISTED_MAX = 2;
 /** Minimum time between two reads of the list of requests. */
 const LIST_PERIOD_MS = 3000;
@@ -145,6 +149,77 @@ export function SignalCard({
       </div>
       {outcome}
     </form>
+  );
+}
+
+/** The promises that a run waits for. */
+export function PromiseCards({ run }: { readonly run: RunAnswer }) {
+  const limit = useSignal(LISTED_MAX);
+  const all = run.awaitedPromises;
+  return (
+    <>
+      {all.slice(0, limit.value).map((promise) => (
+        <PromiseCard key={promise.key} run={run} promise={promise} />
+      ))}
+      {all.length > limit.value && (
+        <p>
+          <button type="button" class="plain" onClick={() => (limit.value = Infinity)}>
+            Show {all.length - limit.value} more
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
+interface PromiseProps {
+  readonly run: RunRow;
+  readonly promise: RunAnswer["awaitedPromises"][number];
+}
+
+function PromiseCard({ run, promise: { key, name, schema } }: PromiseProps) {
+  const { answer, outcome } = useAnswer(run);
+  const isRejecting = useSignal(false);
+  const title = occurrenceName(operationName(key));
+  const path = `/promises/${pathPart(key)}`;
+  const resolve = (event: SubmitEvent & { currentTarget: HTMLFormElement }): void => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    void answer(`${path}/resolve`, () => ({ value: payloadOf(form, schema) }), "Resolved");
+  };
+  const reject = async (form: FormData): Promise<void> => {
+    const body = { error: { message: textField(form, "message") } };
+    await send(runPath(run.workflowId, `${path}/reject`), body, { params: { run: run.runNumber } });
+  };
+  return (
+    <>
+      <form class="question" aria-label={`Promise ${title}`} onSubmit={resolve}>
+        <div class="actions">
+          <SchemaFields name={name} schema={schema} />
+          <button type="button" onClick={() => (isRejecting.value = true)}>
+            Reject
+          </button>
+          <button type="submit" class="main">
+            Resolve {title}
+          </button>
+        </div>
+        {outcome}
+      </form>
+      {isRejecting.value && (
+        <Dialog
+          title={`Reject ${title}?`}
+          verb="Reject the promise"
+          onSubmit={reject}
+          onClose={() => (isRejecting.value = false)}
+        >
+          <p>The run gets an error with this message, and fails unless it catches it.</p>
+          <label>
+            Message
+            <input name="message" required autocomplete="off" />
+          </label>
+        </Dialog>
+      )}
+    </>
   );
 }
 

@@ -17,7 +17,7 @@ import { Actions } from "./actions.tsx";
 import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
 import { events, run, runError } from "./open-run.ts";
-import { ApprovalCard, SignalCard } from "./questions.tsx";
+import { ApprovalCard, PromiseCards, SignalCard } from "./questions.tsx";
 import { StackView } from "./stack-view.tsx";
 import { TimelineView } from "./timeline-view.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -56,6 +56,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
       {open.approvals?.map((approval) => (
         <ApprovalCard key={approval.id} run={open} approval={approval} />
       ))}
+      {mayOperate.value && <PromiseCards key={`promises ${rowKey(open)}`} run={open} />}
       {mayOperate.value &&
         open.awaitedSignals.map((signal) => (
           <SignalCard key={`${signal.name} ${rowKey(open)}`} run={open} signal={signal} />

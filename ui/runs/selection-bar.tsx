@@ -9,6 +9,7 @@ import { textField } from "../parts/fields.ts";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
 import { RUN_ACTIONS, type RunAction } from "./allowed.ts";
 import { countOf } from "./causes.ts";
+import { ForkPreview } from "./fork-preview.tsx";
 import { feeds } from "./run-list.ts";
 import {
   applicableRuns,
@@ -175,7 +176,11 @@ interface ActionDialogProps {
 /** One confirmation dialog for all selected runs. */
 function ActionDialog({ action, onClose }: ActionDialogProps) {
   const { text, bulkLabel } = ACTION_LABELS[action];
-  const count = applicableRuns(action).length;
+  const runs = applicableRuns(action).map(({ workflowId, runNumber }) => ({
+    workflowId,
+    runNumber,
+  }));
+  const count = runs.length;
   const isDanger = action === "terminate" || action === "delete";
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
@@ -193,6 +198,9 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
       onClose={onClose}
     >
       <p>{text}</p>
+      {action === "fork" && (
+        <ForkPreview path="/forks/preview" body={{ runs, children: "resume" }} />
+      )}
       {isDanger && <ConfirmCount count={count} />}
       {action !== "rerun" && action !== "fork" && action !== "delete" && <Reason />}
     </Dialog>

@@ -95,6 +95,11 @@ export class RunStatusReader {
     return { waitingFor: this.waitingFor(run), blockingError, keys: this.pendingKeys(run) };
   }
 
+  /** True if the function of an active run is not in this node's memory. */
+  isEvicted(run: RunName): boolean {
+    return (this.#slots.get(run)?.executor ?? null) === null;
+  }
+
   /** Returns the keys of a run's pending operations, if it is cached; otherwise those of its steps in the leader's backlog. */
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);

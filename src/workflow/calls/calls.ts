@@ -82,7 +82,13 @@ import {
   waitTimedOut,
 } from "./call-answers.ts";
 import { deleteRuns, dismissRun } from "./delete-calls.ts";
-import { childFork, type ForkCallOptions, forkRun } from "./fork-calls.ts";
+import {
+  childFork,
+  type ForkCallOptions,
+  type ForkRepeats,
+  forkRun,
+  previewFork,
+} from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
 import {
   acceptCall,
@@ -151,6 +157,11 @@ export class GroupCalls implements WorkflowService {
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
     return forkRun({ ...request, target }, bounds, this.#callOptions(bounds));
+  }
+
+  /** Returns what a fork would do again. */
+  previewFork(run: RunView, request: ForkRequest): Promise<ForkRepeats> {
+    return previewFork(run, request, this.#options);
   }
 
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */

@@ -43,7 +43,7 @@ import {
   isMessage,
   summarize,
 } from "./fork-events.ts";
-import { type ForkPlan, type ForkSource, planFork } from "./fork-plan.ts";
+import { type ForkPlan, type ForkSource, planFork, repeatedKeys } from "./fork-plan.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
@@ -88,14 +88,40 @@ export async function forkRun(
     return { workflowId, runNumber: first.runNumber };
   }
   const run = foundRun(machine, target);
-  const { status } = run;
-  if (status === "running" && workflowId === run.workflowId) {
-    throw new WorkflowAlreadyStartedError({ workflowId, status });
-  }
-  if (request.from === null && workflowId === run.workflowId) await checkOtherForks(run, options);
+  if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
   const prepared = await prepareFork(run, { ...request, workflowId, requestId }, options);
   const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
   return proposeFork(prepared, { ...bounds, timeoutMs }, options);
+}
+
+/** What a fork would do, by operation key. */
+export interface ForkRepeats extends Pick<ForkPlan, "openChildren"> {
+  /** The completed steps and accepted calls that it makes again. */
+  readonly repeated: readonly string[];
+}
+
+/** Plans a fork and starts nothing. @throws {ForkRefusedError} @throws {WorkflowAlreadyStartedError} */
+export async function previewFork(
+  run: RunView,
+  request: ForkRequest,
+  options: PrepareOptions,
+): Promise<ForkRepeats> {
+  const workflowId = request.workflowId ?? run.workflowId;
+  if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
+  const requestId = options.ids.id16();
+  const { events, plan } = await prepareFork(run, { ...request, workflowId, requestId }, options);
+  return { repeated: repeatedKeys(events, plan), openChildren: plan.openChildren };
+}
+
+/** Checks that a fork may have the workflow id of its run. */
+async function checkSuccessor(
+  run: RunView,
+  { from }: ForkRequest,
+  options: PrepareOptions,
+): Promise<void> {
+  const { workflowId, status } = run;
+  if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
+  if (from === null) await checkOtherForks(run, options);
 }
 
 /**
@@ -159,6 +185,7 @@ function isRepaired({ childEnd: end }: EventSummary, { machine }: StateHost): bo
 interface PreparedFork {
   readonly command: RunFork;
   readonly events: readonly EventSummary[];
+  readonly plan: ForkPlan;
   /** False if a fork without an inheritance would repeat no effect either. */
   readonly needsInheritance: boolean;
   /** True if the fork takes over nothing that depends on the run's replay rules. */
@@ -205,7 +232,7 @@ async function prepareFork(
     request.children === "resume" ||
     repaired.size > 0 ||
     start.forkedFrom?.inherited !== undefined;
-  return { command, events, needsInheritance, isFresh: plan.place === 1 && !keepsOutcomes };
+  return { command, events, plan, needsInheritance, isFresh: plan.place === 1 && !keepsOutcomes };
 }
 
 function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {

@@ -128,6 +128,18 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   throw new ForkRefusedError({ ...refused, events: count, eventsMax: FORK_EVENTS_MAX });
 }
 
+/** Returns the keys of the completed steps and accepted calls whose results a fork does not have. */
+export function repeatedKeys(events: readonly EventSummary[], { place, kept }: ForkPlan): string[] {
+  const keptEvents = new Set(kept);
+  const dropped = events.slice(place).filter((event) => !keptEvents.has(event));
+  const forward = dropped.filter((event) => !isCompensation(event));
+  // A fork that goes back before the failure repeats the compensations only if it fails again.
+  const isBeforeFailure = forward.some((event) => isEffect(event) || hasFailed(event));
+  return (isBeforeFailure ? forward : dropped)
+    .filter((event) => isEffect(event) && !event.key.startsWith("canStart#"))
+    .map(({ key }) => key);
+}
+
 /** True if the fork waits for a fork of this child instead of starting it again. */
 function resumes({ repaired }: ForkSource, { children }: Choices, key: string): boolean {
   return children === "resume" || repaired.has(key);

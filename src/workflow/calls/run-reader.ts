@@ -63,6 +63,8 @@ import { textMatcher } from "./text-search.ts";
 export interface RunStatusSummary extends RunSummary {
   /** Those in the state, and those of the function if the run is cached. */
   readonly pendingOperations: readonly PendingOperation[];
+  /** Present on a running run that is not cached. */
+  readonly isEvicted?: true | undefined;
 }
 
 /** Called for each event of a history, in order. */
@@ -202,6 +204,7 @@ export class RunReader {
     return {
       ...this.#summary(run, this.#needsAttention()),
       pendingOperations: isRunning ? this.#pending(run, runStatus.pendingKeys(run)) : [],
+      ...(isRunning && runStatus.isEvicted(run) && { isEvicted: true }),
     };
   }
 

@@ -133,7 +133,7 @@ const SEPARATOR = "\u0000";
 const SCHEMA_MARK = "s";
 
 /** Builds the id of a run's promise. */
-function promiseId(
+export function promiseId(
   run: RunName & { readonly runId: Uint8Array },
   key: string,
   hasSchema: boolean,

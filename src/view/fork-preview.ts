@@ -1,0 +1,52 @@
+/** The preview of forks: its type in the HTTP API, and the texts that the page and the CLI share. */
+
+/** A completed step, a child or a call to another run that forks would make again. */
+export interface RepeatedStep {
+  readonly workflowName: string;
+  /** `step`, `child`, or `send` for any other call to a run. */
+  readonly kind: string;
+  /** Its name, after those of its scopes: `pick / reserve`. */
+  readonly name: string;
+  /** Number of times, in all runs together. */
+  readonly count: number;
+}
+
+/** What the forks of some runs would do again. */
+export interface ForkPreviewAnswer {
+  /** Number of runs that were examined, without their children. */
+  readonly runs: number;
+  /** In the order in which they ran. */
+  readonly repeated: readonly RepeatedStep[];
+  /** False if there were more runs or names than a preview covers. */
+  readonly isComplete: boolean;
+  /** Number of runs whose fork would be refused. */
+  readonly refused: number;
+  /** The first reason; only its code for a caller who may not see values. */
+  readonly refusal: string | null;
+}
+
+/** Returns a heading, one line for each repeated step, and notes on what the lines leave out. */
+export function previewTexts(preview: ForkPreviewAnswer): {
+  readonly title: string;
+  readonly steps: readonly string[];
+  readonly notes: readonly string[];
+} {
+  const { runs, repeated, isComplete, refused, refusal } = preview;
+  const steps = repeated.map(({ workflowName, kind, name, count }) => {
+    const what = kind === "step" ? name : `${kind === "child" ? "start of child" : "call"} ${name}`;
+    return `${workflowName} / ${what}${count === 1 ? "" : ` (${count} times)`}`;
+  });
+  const notes = [
+    ...(refused > 0 ? [`${refused} of ${runs} would be refused: ${refusal}`] : []),
+    ...(isComplete
+      ? []
+      : [
+          `There may be more: the preview has reached its limit after ${runs} ${runs === 1 ? "run" : "runs"}.`,
+        ]),
+  ];
+  const title =
+    steps.length > 0
+      ? "Completed steps that would run again:"
+      : "No completed step would run again.";
+  return { title, steps, notes };
+}
