@@ -1,5 +1,5 @@
 /**
- * Readable names for operation keys: `pick#1/step:reserve#0` is `reserve` in `pick 2`. The page and the CLI use them. Parsing never
+ * Readable names for operation keys: `pick#1/step:reserve#0` is `reserve` in `pick 1`. The page and the CLI use them. Parsing never
  * throws: a malformed key is shown unchanged.
  */
 
@@ -48,10 +48,10 @@ export function rowName({ scopes, name }: Pick<OperationName, "name" | "scopes">
   return [...scopes.map((scope) => scope.name), name].join(" / ");
 }
 
-/** Returns the name of one occurrence, such as `reserve in pick 2`. */
+/** Returns the name of one occurrence, such as `reserve in pick 2`. It counts from 0, as code does. */
 export function occurrenceName({ scopes, name }: OperationName): string {
   const scope = scopes.at(-1);
-  return scope === undefined ? name : `${name} in ${scope.name} ${scope.count + 1}`;
+  return scope === undefined ? name : `${name} in ${scope.name} ${scope.count}`;
 }
 
 function scopeName(segment: string): ScopeName {

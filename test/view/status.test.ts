@@ -136,7 +136,7 @@ test("events have readable descriptions", () => {
   expect(texts).toEqual([
     "Started",
     'status = "packed"',
-    "reserve in pick 2 done",
+    "reserve in pick 1 done",
     "charge failed",
     "book failed, attempt 2",
     "sleep ended",
