@@ -22,7 +22,7 @@ import {
   recordsWith,
   runAt,
 } from "./run-query.ts";
-import { decodeRunRecord } from "./run-record.ts";
+import { decodeRunRecord, type RunRecord } from "./run-record.ts";
 import { parseStatusKey, positionsWithin } from "./state-keys.ts";
 import type { KeyRange, StateRow } from "./state-reader.ts";
 
@@ -33,7 +33,12 @@ export type CountBy = "status" | "workflowName" | { readonly attribute: string }
 export interface CountRequest {
   readonly conditions: RunConditions;
   readonly by: CountBy;
+  /** Called for each run that is counted. */
+  readonly visit?: ((run: TimedRun) => void) | undefined;
 }
+
+/** The status and the times of a run. */
+export type TimedRun = Pick<RunRecord, "status" | "startedAt" | "closedAt">;
 
 /** A scan, and the group that each of its rows counts towards. */
 export interface Tally {
@@ -43,8 +48,9 @@ export interface Tally {
 }
 
 /** Returns the scans that count runs without looking up each one; null if that is not possible. */
-export function talliesOf(query: RunConditions, by: CountBy): readonly Tally[] | null {
-  const tally = tallyOf(query, by);
+export function talliesOf(request: CountRequest): readonly Tally[] | null {
+  const { conditions: query, by } = request;
+  const tally = tallyOf(request);
   if (tally === null || !tally.isByStatus) return tally && [tally];
   // Only the record shows whether a run with this prefix is a schedule.
   const maybeSchedules = { workflowId: { prefix: SCHEDULE_RUN_PREFIX } };
@@ -62,17 +68,15 @@ export function talliesOf(query: RunConditions, by: CountBy): readonly Tally[] |
   ];
 }
 
-function tallyOf(
-  query: RunConditions,
-  by: CountBy,
-): (Tally & { readonly isByStatus?: true }) | null {
+function tallyOf(request: CountRequest): (Tally & { readonly isByStatus?: true }) | null {
+  const { conditions: query, by, visit } = request;
   const { attributes = [], workflowName, workflowVersion } = query;
   if (query.needsLook === true) return null;
   if (query.text !== undefined) return null;
-  if (query.period !== undefined) {
+  if (query.period !== undefined || visit !== undefined) {
     // Only the record has the time of the end.
     const isByRecord = attributes.length === 0 && (by === null || typeof by === "string");
-    return isByRecord ? byRecord(query, by, query) : null;
+    return isByRecord ? byRecord(query, by, query, visit) : null;
   }
   const isOfAny = workflowName === null && workflowVersion === null;
   if (typeof by === "object" && by !== null) {
@@ -135,6 +139,7 @@ function byRecord(
   query: RunConditions,
   by: "status" | "workflowName" | null,
   { workflowId }: Pick<RunConditions, "workflowId">,
+  visit?: CountRequest["visit"],
 ): Tally {
   const { statuses, workflowName: name, workflowVersion: version } = query;
   return {
@@ -146,7 +151,9 @@ function byRecord(
       if (version !== null && record.workflowVersion !== version) return null;
       if (statuses?.includes(record.status) === false) return null;
       if (!isInSpan(query, () => record.startedAt)) return null;
-      return isInPeriod(record, query.period) ? groupOfRun(record, by) : null;
+      if (!isInPeriod(record, query.period)) return null;
+      visit?.(record);
+      return groupOfRun(record, by);
     },
   };
 }

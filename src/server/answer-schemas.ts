@@ -18,6 +18,7 @@ import type {
   ResultAnswer,
   Role,
   RunAnswer,
+  RunChartAnswer,
   RunCountsAnswer,
   RunRow,
   RunStatusText,
@@ -109,6 +110,8 @@ const shapePiece = v.object({
   hasFailed: v.boolean(),
 });
 
+const runName = { workflowId: v.string(), runNumber: v.number() };
+
 const rowEntries = {
   workflowId: v.string(),
   runNumber: v.number(),
@@ -143,6 +146,7 @@ const rowEntries = {
   ),
   isHeld: v.optional(v.literal(true)),
   isEvicted: v.optional(v.literal(true)),
+  resumedAs: v.optional(v.object(runName)),
 };
 
 const runRow: v.GenericSchema<RunRow> = v.object(rowEntries);
@@ -164,7 +168,13 @@ export const runCountsAnswer: v.GenericSchema<RunCountsAnswer> = v.object({
   groups: v.nullable(v.record(v.string(), v.number())),
 });
 
-const runName = { workflowId: v.string(), runNumber: v.number() };
+/** `GET /run-chart`. */
+export const runChartAnswer: v.GenericSchema<RunChartAnswer> = v.object({
+  asOf,
+  intervals: v.array(
+    v.object(v.entriesFromList(["from", "to", "started", "completed", "failed"], v.number())),
+  ),
+});
 
 /** `GET /runs/{id}`. */
 export const runAnswer: v.GenericSchema<RunAnswer> = v.object({

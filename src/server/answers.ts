@@ -149,6 +149,8 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly isHeld?: true | undefined;
   /** Present on a running run that is not in this node's memory: `pendingOperations` omits its waits that have no timeout. */
   readonly isEvicted?: true | undefined;
+  /** The newest fork of a run that has failed or timed out; absent for all other runs. */
+  readonly resumedAs?: ForkedRun | undefined;
 }
 
 /** A child of a run. */
@@ -199,6 +201,23 @@ export interface RunCountsAnswer {
   readonly count: number | null;
   /** Counts by status, workflow or attribute value, largest first; null without `by`. */
   readonly groups: Readonly<Record<string, number>> | null;
+}
+
+/** The runs that started or ended in an interval, which includes `from` and excludes `to`. */
+export interface RunChartInterval {
+  readonly from: number;
+  readonly to: number;
+  readonly started: number;
+  readonly completed: number;
+  /** Failed or timed out. */
+  readonly failed: number;
+}
+
+/** `GET /run-chart?q=&from=&to=`. Without `from`, it reaches back to the oldest run, at most a week. */
+export interface RunChartAnswer {
+  readonly asOf: AsOf;
+  /** At most 36, oldest first, without gaps. None starts in the future. */
+  readonly intervals: readonly RunChartInterval[];
 }
 
 /** `GET /runs/{id}`: the newest run of the workflow id, or the one selected with `?run=2`. */

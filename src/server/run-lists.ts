@@ -6,14 +6,22 @@ import type { WantedAttribute, WantedRange, WantedValue } from "../api/run-filte
 import { InvalidArgumentError } from "../errors/index.ts";
 import { ALL_RUNS, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { RunConditions } from "../model/run-query.ts";
-import type { CountBy } from "../model/run-tally.ts";
+import type { CountBy, CountRequest } from "../model/run-tally.ts";
 import { isRoundedInteger, parseJson } from "../util/json-text.ts";
 import { parseSearch } from "../util/search-text.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
-import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer, Value } from "./answers.ts";
+import type {
+  RunChartAnswer,
+  RunCountsAnswer,
+  RunRow,
+  RunStatusText,
+  RunsAnswer,
+  Value,
+} from "./answers.ts";
 import type { GroupPage } from "./cause-routes.ts";
 import type { RunShapes } from "./histories.ts";
+import { RunChart } from "./run-chart.ts";
 import type { ServedNode } from "./served-node.ts";
 import { decodeInput, type ValueView, withoutMessages } from "./values.ts";
 
@@ -118,14 +126,37 @@ export async function countRows(
   const { filter, abortSignal } = request;
   const by = groupingOf(request.by);
   const conditions = withSearch(runConditions("the query", filter), request);
-  const { calls } = node.core.group;
-  // Only the wait for a majority has the usual timeout. A count that is merely slow must not be reported as a lost quorum.
-  await calls.readMachine({ ...node.bounds(), abortSignal }, () => null);
-  const bounds = { timeoutMs: COUNT_MS_MAX, abortSignal, isLocal: true };
-  const counts = await calls.count({ conditions, by }, bounds);
+  await awaitState(node, abortSignal);
+  const counts = await countLocally(node, { conditions, by }, abortSignal);
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
+}
+
+/** Counts the starts and ends of the matching runs over time. */
+export async function chartRows(node: ServedNode, request: SearchRequest): Promise<RunChartAnswer> {
+  const { filter, abortSignal } = request;
+  // A run that started in the period counts even if it ended later.
+  const conditions = {
+    ...withSearch(runConditions("the query", filter), request),
+    period: undefined,
+  };
+  await awaitState(node, abortSignal);
+  const asOf = node.asOf();
+  const chart = new RunChart(request, asOf.time);
+  await countLocally(node, { conditions, by: null, visit: chart.add }, abortSignal);
+  return { asOf, intervals: chart.intervals() };
+}
+
+/** Waits, with the usual timeout, until the state is as new as the request demands. */
+function awaitState(node: ServedNode, abortSignal: AbortSignal): Promise<null> {
+  return node.core.group.calls.readMachine({ ...node.bounds(), abortSignal }, () => null);
+}
+
+/** Has its own timeout: a count that is merely slow must not be reported as a lost quorum. */
+function countLocally(node: ServedNode, request: CountRequest, abortSignal: AbortSignal) {
+  const bounds = { timeoutMs: COUNT_MS_MAX, abortSignal, isLocal: true };
+  return node.core.group.calls.count(request, bounds);
 }
 
 /** Adds the text and the period of a search. @throws {InvalidArgumentError} if the period ends before it starts. */
@@ -198,10 +229,14 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
     (one, other) => other.attempt - one.attempt,
   );
   const isHeld = runStatus.status === "running" && node.core.group.hold !== null ? true : undefined;
+  const { reader } = node.core.group;
+  const hasFailed = summary.status === "failed" || summary.status === "timedOut";
+  const source = hasFailed ? reader.findRun(summary.workflowId, summary.runNumber) : undefined;
   return {
     ...summary,
+    ...(source?.forkedTo && { resumedAs: source.forkedTo }),
     ...(isHeld && { isHeld }),
-    isNewest: node.core.group.reader.isNewest(runStatus),
+    isNewest: reader.isNewest(runStatus),
     standing: summarizeStatus({ ...runStatus, isHeld }, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };

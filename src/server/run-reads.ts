@@ -10,6 +10,7 @@ import {
   historyAnswer,
   resultAnswer,
   runAnswer,
+  runChartAnswer,
   runCountsAnswer,
   runsAnswer,
 } from "./answer-schemas.ts";
@@ -31,7 +32,7 @@ import {
 import { ApprovalSearch } from "./questions.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { describeRun } from "./run-description.ts";
-import { countRows, csvResponse, filterIn, listRows } from "./run-lists.ts";
+import { chartRows, countRows, csvResponse, filterIn, listRows } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
 import { exactFailure, shownPayload, type ValueView } from "./values.ts";
@@ -126,6 +127,20 @@ export const runReads: readonly Route[] = [
       );
       const search = { ...query, filter, view: call.view, abortSignal: call.abortSignal };
       return { status: 200, body: await countRows(node, search) };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/run-chart",
+    role: "read",
+    summary: "Counts the runs that started, completed and failed in each interval of a period",
+    query: { q: selection.q, from: time, to: time, consistency },
+    answers: { 200: runChartAnswer },
+    handle: async (call) => {
+      const { node, query, view, abortSignal } = call;
+      const filter = filterIn({ q: query.q, needsLook: false }, view);
+      checkValueAccess(call, filter.attributes !== undefined);
+      return { status: 200, body: await chartRows(node, { ...query, filter, view, abortSignal }) };
     },
   }),
   route({

@@ -24,6 +24,7 @@ const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 const READS: readonly (readonly [path: string, expected: object, body?: object])[] = [
   ["/runs?shape=true&workflow=order", { runs: [{ workflowId: "o-2" }, { workflowId: "o-1" }] }],
   ["/run-counts?by=workflow", { groups: { order: 2, greet: 1 } }],
+  ["/run-chart?q=o-1", { intervals: expect.any(Array) }],
   ["/runs/o-1?", { status: "running" }],
   ["/runs/g-1/history?last=1", { events: [{ value: "hello" }] }],
   ["/runs/g-1/result?", { value: "hello" }],

@@ -245,20 +245,19 @@ export class RunReader {
   }
 
   /** Counts runs, grouped as requested. Stops early once `isOver` returns true. */
-  async count(
-    { conditions, by }: CountRequest,
-    isOver: () => boolean,
-  ): Promise<ReadonlyMap<string, number>> {
+  async count(request: CountRequest, isOver: () => boolean): Promise<ReadonlyMap<string, number>> {
+    const { conditions, by } = request;
     const counts = new Map<string, number>();
     const add = (group: string): void => {
       counts.set(group, (counts.get(group) ?? 0) + 1);
     };
     const { overlay } = this.#options.host;
-    const tallies = talliesOf(conditions, by);
+    const tallies = talliesOf(request);
     if (tallies === null) {
       const needsAttention = conditions.needsLook === true ? this.#needsAttention() : null;
       const source = this.#listingSource(needsAttention, conditions);
       const visit = (run: RunView): boolean => {
+        request.visit?.(run);
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
       };
