@@ -10,6 +10,7 @@ import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { cluster, watchCluster } from "./cluster/cluster-state.ts";
 import { HeldBanner } from "./cluster/held-banner.tsx";
+import { noQuorumText, Trouble } from "./cluster/trouble.tsx";
 import { Raft } from "./parts/icons.tsx";
 import { lazy } from "./parts/lazy.tsx";
 import { RunsPage } from "./runs/runs-page.tsx";
@@ -58,6 +59,7 @@ function Bar() {
           </a>
         ))}
       </nav>
+      <Trouble />
       <span class="cluster-line">{clusterText()}</span>
       {me.value?.hasSession === true && (
         <button type="button" class="plain" onClick={() => void signOut()}>
@@ -74,12 +76,9 @@ function Bar() {
 }
 
 function NoQuorum() {
-  const database = cluster.value?.database;
-  const databaseCause = database?.isReachable === true ? "No leader" : "Database unreachable";
-  const cause = database === undefined ? "No quorum" : databaseCause;
   return (
     <p class="no-quorum" role="alert">
-      <strong>{cause}: this data may be stale.</strong> It is the local state of{" "}
+      <strong>{noQuorumText()}: this data may be stale.</strong> It is the local state of{" "}
       {me.value?.nodeId ?? "this node"}. {readOnlyText()}
     </p>
   );

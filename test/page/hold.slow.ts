@@ -27,6 +27,7 @@ test("the banner releases a held cluster, for an administrator only", async () =
   const banner = page.getByRole("region", { name: "Held cluster" });
   await banner.getByText("until it is released by an administrator").waitFor();
   expect(await banner.getByRole("button").count()).toBe(0);
+  await page.getByRole("banner").getByRole("link", { name: "Cluster held" }).waitFor();
   await page
     .locator(".status-banner")
     .getByText(/^Held: \w+ will start when the cluster is released$/)

@@ -51,6 +51,7 @@ afterAll(async () => {
 test(`${RUNS} runs: the list scrolls, and finds any of them`, async () => {
   const { page } = await openPage(browser, server.url);
   await page.locator(".row").first().waitFor();
+  await page.getByRole("figure").getByText("100,000 completed").waitFor();
   await page.locator(".lines").hover();
   for (let turn = 0; turn < 60; turn += 1) {
     await page.mouse.wheel(0, 3000);

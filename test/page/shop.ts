@@ -3,7 +3,16 @@
  * blocked. `fillShop` makes it a busy shop, in which many runs have failed for a few causes. Tests and the documentation's screenshots use it.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { defineGraph, defineQueue, defineWorkflow, signal, type WorkflowRuntime } from "raftwork";
+import {
+  defineGraph,
+  defineQueue,
+  defineWorkflow,
+  query,
+  signal,
+  update,
+  type WorkflowRuntime,
+} from "raftwork";
+import { z } from "zod";
 
 interface Item {
   readonly sku: string;
@@ -203,6 +212,24 @@ export async function openShop(runtime: WorkflowRuntime, paceMs: number): Promis
     }
   }
 }
+
+const topUp = z.object({ amount: z.number().positive(), note: z.string().optional() });
+
+/** An entity, whose balance only its query shows. */
+export const account = defineWorkflow(
+  {
+    name: "account",
+    version: 1,
+    queries: { balance: query<() => number>() },
+    updates: { topUp: update<(input: z.infer<typeof topUp>) => { balance: number }>(topUp) },
+  },
+  async (ctx, opening: number) => {
+    let balance = opening;
+    ctx.onQuery("balance", () => balance);
+    ctx.onUpdate("topUp", { handle: (_scoped, { amount }) => ({ balance: (balance += amount) }) });
+    await ctx.waitForSignal("close");
+  },
+);
 
 // The busy shop.
 

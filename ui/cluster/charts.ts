@@ -89,7 +89,8 @@ export class Chart {
       {
         width: this.#element.clientWidth,
         height: HEIGHT,
-        padding: [8, 8, 0, 0],
+        // A label at the right edge is centred on it.
+        padding: [8, 20, 0, 0],
         legend: { show: false },
         cursor: {
           y: false,

@@ -2,7 +2,6 @@
 
 import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/server/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
-import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { hasDatabase } from "../app/api.ts";
 import { now } from "../app/clock.ts";
@@ -11,6 +10,7 @@ import { Loading } from "../parts/icons.tsx";
 import { cluster } from "./cluster-state.ts";
 import { Figures } from "./figures.tsx";
 import { MemberActions } from "./member-actions.tsx";
+import { memberState } from "./trouble.tsx";
 
 /** Shows the cluster's status, one row per node, and the charts. */
 export function ClusterPage() {
@@ -40,6 +40,7 @@ interface Column {
 }
 
 const COLUMNS: readonly Column[] = [
+  { title: "State", text: memberState },
   { title: "Address", text: ({ address }) => address || null },
   {
     title: "Role",
@@ -50,10 +51,8 @@ const COLUMNS: readonly Column[] = [
   },
   {
     title: "Lag",
-    text: ({ nodeId, isConnected, behind }, brokenLinks) => {
-      if (!isConnected) return hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "down";
-      return behind === null ? null : behind.toLocaleString("en");
-    },
+    text: ({ isConnected, behind }) =>
+      isConnected ? (behind?.toLocaleString("en") ?? null) : null,
   },
   { title: "Version", text: ({ version }) => version },
   { title: "Disk", text: ({ diskBytes }) => (diskBytes === null ? null : byteText(diskBytes)) },

@@ -1,6 +1,7 @@
 /**
  * The cluster status as the node reports it. It is fetched when it changes, and polled every second on the cluster page and while there
- * is no leader, no quorum, or a hold.
+ * is no leader, no quorum, or a hold. Otherwise it is polled slowly, because the change feed does
+ * not report that a follower has died.
  */
 import { computed, effect, signal } from "@preact/signals";
 import type { ClusterAnswer } from "../../src/server/answers.ts";
@@ -10,17 +11,20 @@ import { checkQuorum, hasDatabase, hasQuorum, loseQuorum, read } from "../app/ap
 import { onChanges, reloadAll } from "../app/live.ts";
 
 const PERIOD_MS = 1000;
+const SLOW_PERIOD_MS = 3000;
 
 /** The latest response; null until there is one. */
 export const cluster = signal<ClusterAnswer | null>(null);
 
-const isPolled = computed(
+const isUrgent = computed(
   () =>
     address.value.page === "cluster" ||
     !hasQuorum.value ||
     cluster.value?.leaderNodeId === null ||
     cluster.value?.held !== undefined,
 );
+/** A single node that has no database cannot be in trouble while it responds. */
+const isAlone = computed(() => (cluster.value?.members.length ?? 1) === 1 && !hasDatabase.value);
 let isChecking = false;
 
 /** Keeps `cluster` up to date until the returned function is called. */
@@ -29,11 +33,14 @@ export function watchCluster(): () => void {
     if (change.cluster) void load();
   });
   const stopLoading = effect(() => {
-    if (!isPolled.value) return undefined;
-    void load();
-    const timer = setInterval(() => {
-      if (!document.hidden) void load();
-    }, PERIOD_MS);
+    if (isUrgent.value) void load();
+    else if (isAlone.value) return undefined;
+    const timer = setInterval(
+      () => {
+        if (!document.hidden) void load();
+      },
+      isUrgent.value ? PERIOD_MS : SLOW_PERIOD_MS,
+    );
     return () => {
       clearInterval(timer);
     };

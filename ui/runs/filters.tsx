@@ -1,4 +1,4 @@
-/** The controls above the run list: search, status tabs and period. Also the text for a list without runs. */
+/** The controls above the run list: search, status tabs, period and chart. Also the text for a list without runs. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { nearestName } from "../../src/util/plain-name.ts";
@@ -8,6 +8,7 @@ import { type Address, address, follow, linkTo, navigate, type Show } from "../a
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
 import { fieldTimeText } from "../parts/clock-text.ts";
+import { RunChart } from "./chart-view.tsx";
 import { counts, period, workflows } from "./run-list.ts";
 
 /** A search starts when no key was pressed for this long, in ms. */
@@ -23,7 +24,7 @@ const SHOWS: readonly (readonly [Show, string])[] = [
   ["ended", "Ended"],
 ];
 
-/** Search, tabs and period. */
+/** Search, tabs, period and chart. */
 export function Filters() {
   return (
     <>
@@ -41,6 +42,7 @@ export function Filters() {
         ))}
       </nav>
       <Period />
+      <RunChart />
     </>
   );
 }

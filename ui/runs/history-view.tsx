@@ -63,6 +63,7 @@ interface EventProps {
 }
 
 function Event({ event, isSelected, startedAt }: EventProps) {
+  const text = textOfEvent(event);
   const hasFailed = errorOfEvent(event) !== null;
   return (
     <button
@@ -74,7 +75,7 @@ function Event({ event, isSelected, startedAt }: EventProps) {
       }}
     >
       <time>+{lengthText(event.time - startedAt)}</time>
-      <span>{textOfEvent(event)}</span>
+      <span title={text}>{text}</span>
     </button>
   );
 }

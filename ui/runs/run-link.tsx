@@ -1,5 +1,5 @@
-/** A run in a list: its status icon, id, status text and activity strip. */
-import type { RunRow } from "../../src/server/answers.ts";
+/** A run in a list: its status icon, id, workflow, status text and activity strip. */
+import type { ForkedRunAnswer, RunRow } from "../../src/server/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { briefOf, summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, isOpen, linkTo, runAddress } from "../app/address.ts";
@@ -15,13 +15,19 @@ interface RunLinkProps {
   readonly refusal?: string | undefined;
 }
 
+/** Names the fork of a run: by its number if it has the same workflow id. */
+export function forkName(source: RunRow, { workflowId, runNumber }: ForkedRunAnswer): string {
+  return workflowId === source.workflowId ? `run ${runNumber}` : workflowId;
+}
+
 /** A list row that links to the run. */
 export function RunLink({ row, refusal }: RunLinkProps) {
-  const { workflowId, startedAt, closedAt, match } = row;
+  const { workflowId, startedAt, closedAt, match, resumedAs } = row;
   const { page, from, to } = address.value;
   const hasPeriod = page === "runs" && (from !== "" || to !== "");
   const standing = summarizeStatus(row, now.value);
   const { mark } = standing;
+  const brief = resumedAs ? `Failed, resumed as ${forkName(row, resumedAs)}` : briefOf(standing);
   const target = runAddress(row);
   return (
     <a
@@ -31,15 +37,18 @@ export function RunLink({ row, refusal }: RunLinkProps) {
       onClick={follow(target)}
     >
       <StatusIcon mark={mark} />
-      <span class="id">{match?.field === "id" ? <Marked text={workflowId} /> : workflowId}</span>
-      <span class="age">
-        {hasPeriod
-          ? `${closedAt === null ? "started" : "ended"} ${clockText(closedAt ?? startedAt)}`
-          : lengthText(now.value - startedAt)}
+      <span class="names">
+        <span class="id">{match?.field === "id" ? <Marked text={workflowId} /> : workflowId}</span>
+        {page === "runs" && <span class="workflow-name">{row.workflowName}</span>}
+        <span class="age">
+          {hasPeriod
+            ? `${closedAt === null ? "started" : "ended"} ${clockText(closedAt ?? startedAt)}`
+            : lengthText(now.value - startedAt)}
+        </span>
       </span>
       {refusal === undefined ? (
         <span class={`summary ${mark}`}>
-          {match?.field === "error" ? <Match match={match} /> : briefOf(standing)}
+          {match?.field === "error" ? <Match match={match} /> : brief}
         </span>
       ) : (
         <span class="summary failed" title={refusal}>

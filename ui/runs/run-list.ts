@@ -1,6 +1,7 @@
 /** State of the run list for the filter in the URL. */
 import { computed, effect, type ReadonlySignal, signal, untracked } from "@preact/signals";
 import type {
+  RunChartAnswer,
   RunCountsAnswer,
   RunRow,
   RunsAnswer,
@@ -15,7 +16,7 @@ import { Feed, rowKey } from "./feed.ts";
 
 /** Minimum delay between refreshes, in ms. It grows to three times the duration of the last refresh. */
 const PAUSE_MS = 300;
-/** Minimum delay between two counts of the tabs, in ms. A count reads every run, so it grows to twenty times the duration of the last. */
+/** Minimum delay between two counts for the tabs or the chart, in ms. A count reads every run, so it grows to twenty times the duration of the last. */
 const COUNT_PAUSE_MS = 2000;
 const FAILED = "failed,timedOut";
 const ENDED = "completed,failed,cancelled,terminated,timedOut,continuedAsNew";
@@ -98,11 +99,27 @@ export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = c
   return { ...counted.value, running: known.running, look: known.needsLook };
 });
 
-/** Counts the matching runs, and again after changes, until the returned function is called. */
-function watchCounts(search: Params): () => void {
-  const aborting = new AbortController();
+/** The intervals of the chart; none until they are known. */
+export const intervals = signal<RunChartAnswer["intervals"]>([]);
+
+async function countTabs(search: Params, abortSignal: AbortSignal): Promise<void> {
   const count = (params: Params) =>
-    read<RunCountsAnswer>("/run-counts", { ...search, ...params }, aborting.signal);
+    read<RunCountsAnswer>("/run-counts", { ...search, ...params }, abortSignal);
+  const { groups } = await count({ by: "status" });
+  const look = isSearching.peek() ? (await count({ needsLook: true })).count : 0;
+  const sum = (statuses: string): number =>
+    statuses.split(",").reduce((all, status) => all + (groups?.[status] ?? 0), 0);
+  const [running, ended] = [sum("running"), sum(ENDED)];
+  counted.value = { all: running + ended, look: look ?? 0, running, failed: sum(FAILED), ended };
+}
+
+async function countIntervals(search: Params, abortSignal: AbortSignal): Promise<void> {
+  intervals.value = (await read<RunChartAnswer>("/run-chart", search, abortSignal)).intervals;
+}
+
+/** Calls `count`, and again after changes, until the returned function is called. */
+function watchCount(search: Params, count: typeof countTabs): () => void {
+  const aborting = new AbortController();
   let [isStale, isBusy] = [false, false];
   const recount = async (): Promise<void> => {
     isStale = true;
@@ -112,27 +129,15 @@ function watchCounts(search: Params): () => void {
       isStale = false;
       const startedAt = performance.now();
       try {
-        const { groups } = await count({ by: "status" });
-        const look = isSearching.peek() ? (await count({ needsLook: true })).count : 0;
-        const sum = (statuses: string): number =>
-          statuses.split(",").reduce((all, status) => all + (groups?.[status] ?? 0), 0);
-        const [running, ended] = [sum("running"), sum(ENDED)];
-        counted.value = {
-          all: running + ended,
-          look: look ?? 0,
-          running,
-          failed: sum(FAILED),
-          ended,
-        };
+        await count(search, aborting.signal);
       } catch {
-        // The tabs keep their numbers. The list reports errors.
+        // The last numbers stay. The list reports errors.
       }
       const pause = Math.max(COUNT_PAUSE_MS, 20 * (performance.now() - startedAt));
       await new Promise((resolve) => setTimeout(resolve, pause));
     }
     isBusy = false;
   };
-  counted.value = {};
   untracked(() => void recount());
   const stopListening = onChanges(({ runs, more }) => {
     if (more || runs.length > 0) void recount();
@@ -179,9 +184,14 @@ export function watchRuns(): () => void {
     void (isPlain ? findExact(q).then(() => refresh(null)) : refresh(null));
   });
   const stopCounting = effect(() => {
-    if (periodError.value === null) return watchCounts(JSON.parse(searchKey.value) as Params);
     counted.value = {};
-    return undefined;
+    intervals.value = [];
+    if (periodError.value !== null) return undefined;
+    const search = JSON.parse(searchKey.value) as Params;
+    const stops = [watchCount(search, countTabs), watchCount(search, countIntervals)];
+    return () => {
+      for (const stop of stops) stop();
+    };
   });
   const stopListening = onChanges(({ runs, more, cluster }) => {
     changed(runs, more);

@@ -16,8 +16,10 @@ import { QueuePosition } from "../queues/queue-position.tsx";
 import { Actions } from "./actions.tsx";
 import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
+import { MessagesView } from "./messages-view.tsx";
 import { events, run, runError } from "./open-run.ts";
 import { ApprovalCard, PromiseCards, SignalCard } from "./questions.tsx";
+import { forkName } from "./run-link.tsx";
 import { StackView } from "./stack-view.tsx";
 import { TimelineView } from "./timeline-view.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -61,6 +63,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
         open.awaitedSignals.map((signal) => (
           <SignalCard key={`${signal.name} ${rowKey(open)}`} run={open} signal={signal} />
         ))}
+      <MessagesView key={open.workflowId} run={open} />
       {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
       <div class="details">
         <VariablesView />
@@ -111,7 +114,7 @@ function RelatedRuns({ run }: { readonly run: RunAnswer }) {
   return (
     <>
       {forkedFrom !== null && <Fork text="forked from" {...forkedFrom} />}
-      {forkedTo !== null && <Fork text="forked to" {...forkedTo} />}
+      {forkedTo !== null && run.resumedAs === undefined && <Fork text="forked to" {...forkedTo} />}
       {runNumber > 1 && (
         <>
           {" · "}
@@ -150,6 +153,20 @@ function Fork({ text, workflowId, runNumber }: ForkProps) {
   );
 }
 
+function ResumedAs({ run: open }: { readonly run: RunAnswer }) {
+  const fork = open.resumedAs;
+  if (fork === undefined) return null;
+  const target = { run: fork.workflowId, number: fork.runNumber, at: null };
+  return (
+    <>
+      , resumed as{" "}
+      <a href={linkTo(target)} onClick={follow(target)}>
+        {forkName(open, fork)}
+      </a>
+    </>
+  );
+}
+
 function Duration({ run: open }: { readonly run: RunAnswer }) {
   const { closedAt, startedAt, waitMs, executionMs } = open;
   const durationMs = (closedAt ?? now.value) - startedAt;
@@ -174,6 +191,7 @@ function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
       <StatusIcon mark={mark} />
       <p>
         {text}
+        <ResumedAs run={open} />
         {open.waitingFor === "queue" && open.queue !== null && (
           <QueuePosition key={rowKey(open)} workflowId={open.workflowId} queue={open.queue} />
         )}

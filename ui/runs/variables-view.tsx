@@ -18,9 +18,10 @@ export function VariablesView() {
     if (band === undefined || isOnCards) return [];
     return [{ name: variable.name, value: band.value, event: events.value[band.index] }];
   });
+  const hasAny = (timeline.value?.variables.length ?? 0) > 0;
   const emptyText = run.value?.approvals ? "Only the requests above." : "No variables.";
   return (
-    <section class="variables" aria-labelledby="variables">
+    <section class={hasAny ? "variables" : "variables none"} aria-labelledby="variables">
       <header>
         <h2 id="variables">
           Variables {moment === null ? "now" : `at +${lengthText(moment.time - startedAt)}`}
