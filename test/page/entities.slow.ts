@@ -27,7 +27,7 @@ const echo = defineWorkflow(
 const shop = useShop([account, echo]);
 
 async function start(workflow: string, workflowId: string): Promise<string> {
-  await shop.runtime.startWorkflow(workflow, -190, { workflowId });
+  await shop.runtime.startWorkflow(workflow, -190, { workflowId, metadata: { "<b>": HTML } });
   return `?run=${workflowId}`;
 }
 
@@ -51,13 +51,16 @@ task(
 
 task(
   shop,
-  "call a query that returns HTML",
+  "see HTML in the result of a query and in metadata as text",
   { clicks: 2, prepare: (round) => start("echo", `echo-${round}`) },
   async ({ page, click, paste }) => {
     await click(page.getByRole("button", { name: "say", exact: true }));
     await paste(page.getByRole("textbox", { name: "say" }), HTML);
     await click(page.getByRole("button", { name: "Call say" }));
     expect(await page.locator(".messages pre").textContent()).toBe(JSON.stringify(HTML));
+    expect(await page.locator(".variables dl > div").allTextContents()).toEqual([
+      `<b>${JSON.stringify(HTML)}`,
+    ]);
     expect(await page.locator("img").count()).toBe(0);
   },
 );

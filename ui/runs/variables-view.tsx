@@ -7,7 +7,7 @@ import { events, run, selectedEvent, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
-/** Lists the variables, attributes and memo. */
+/** Lists the variables, attributes, memo and metadata. */
 export function VariablesView() {
   const moment = selectedEvent.value;
   const startedAt = run.value?.startedAt ?? 0;
@@ -40,6 +40,7 @@ export function VariablesView() {
       <Values rows={rows} />
       <ValueSection title="Attributes" values={run.value?.attributes} isSearchable />
       <ValueSection title="Memo" values={run.value?.memo} />
+      <ValueSection title="Metadata" values={run.value?.metadata} />
     </section>
   );
 }
@@ -51,7 +52,7 @@ interface ValueSectionProps {
   readonly isSearchable?: true | undefined;
 }
 
-/** Lists attributes or memo entries; renders nothing if there are none. */
+/** Lists attributes, memo or metadata; renders nothing if there are none. */
 function ValueSection({ title, values, isSearchable }: ValueSectionProps) {
   const rows = Object.entries(values ?? {}).map(([name, value]) => ({ name, value }));
   if (rows.length === 0) return null;
