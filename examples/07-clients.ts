@@ -18,7 +18,7 @@ const shop = defineWorkflow(
   async (ctx, orderId: bigint): Promise<string> => {
     const order = await ctx.step("find", async () => {
       console.log(`database: order ${orderId}`);
-      // A Decimal has methods, which no log can keep: its text can be kept.
+      // A Decimal has methods, so keep its text, or register its class as 31-own-classes.ts does.
       const { total, ...row } = await findOrder(orderId);
       return { ...row, total: total.toFixed() };
     });

@@ -29,7 +29,7 @@ const BUNDLES = [
 
 /** The modules that a client shares with a node. With their imports they form a file that both load, so each error class exists once. */
 const CALLS =
-  /src\/(runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
+  /src\/(api\/register-type|runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
 
 /** Files that are shipped as they are: a worker's script, and the only import() that stays one. */
 const COPIED = ["src/runtime/watch/turn-watch-worker.mjs", "src/util/import-module.cjs"];

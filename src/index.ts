@@ -158,6 +158,8 @@ export type {
   QueueUpdateOptions,
   WorkflowQueue,
 } from "./api/queue-handle.ts";
+/** The application's own classes in values. */
+export { registerType } from "./api/register-type.ts";
 /** Start options and run handles. */
 export type {
   CallOptions,
@@ -224,6 +226,8 @@ export { defineGraph } from "./graph/define-graph.ts";
 export { matchesError } from "./model/failure.ts";
 /** How steps are retried. */
 export { RetryAfter, type RetryPolicy } from "./model/retry-policy.ts";
+/** The argument of `registerType`. */
+export type { ValueType } from "./model/values/value-types.ts";
 /** Encryption at rest. */
 export type { RestoreOptions } from "./runtime/backup.ts";
 export type { ExternalLog } from "./runtime/log-option.ts";

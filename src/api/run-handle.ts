@@ -13,7 +13,7 @@ import type { Outcome } from "../model/command.ts";
 import { errorOf } from "../model/failure.ts";
 import { assertWellFormed } from "../model/names.ts";
 import type { StreamRowPart } from "../model/stream-commands.ts";
-import { decodePayload } from "../model/values/payload-codec.ts";
+import { assertDecoded, decodeLeniently, decodePayload } from "../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { withCallerStack } from "./caller-stack.ts";
@@ -42,6 +42,8 @@ import type {
 import { callBounds, checkedSignal, readBounds } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
 
+type Decode = (payload: Uint8Array, field: string) => unknown;
+
 /** Shared by all handles of a client. */
 export interface HandleDependencies {
   readonly service: WorkflowService;
@@ -49,6 +51,8 @@ export interface HandleDependencies {
   readonly unwrapped: Pick<WorkflowService, "start" | "ending">;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
+  /** Decodes the results of updates, and chunks. @defaultValue `decodePayload` */
+  readonly decode?: Decode | undefined;
   /** Returns a definition that is registered on this node or was passed by the caller. */
   definition(workflow: { name: string; version: number }): DefinitionDetails | undefined;
   /**
@@ -129,11 +133,13 @@ export class RunHandle {
     await service.signal(this.#target, request, this.#bounds("signal", {}));
   }
 
-  query(name: string, ...given: readonly unknown[]): Promise<unknown> {
-    return this.queryWith({}, name, ...given);
+  async query(name: string, ...given: readonly unknown[]): Promise<unknown> {
+    const answer = await this.queryWith({}, name, ...given);
+    assertDecoded(answer);
+    return answer;
   }
 
-  /** @internal `query` with a consistency, for schedules and the HTTP API. */
+  /** @internal `query` with a consistency, for schedules and the HTTP API, which need no types. */
   async queryWith(
     options: ReadOptions,
     name: string,
@@ -143,7 +149,7 @@ export class RunHandle {
     const bounds = readBounds("query", options, callTimeoutMs);
     const input = messageInput("query", name, { given, limitBytes: payloadBytesMax });
     const answer = await service.query(this.#target, { name, input }, bounds);
-    return decodePayload(answer, `answer of query ${JSON.stringify(name)}`);
+    return decodeLeniently(answer, `answer of query ${JSON.stringify(name)}`);
   }
 
   async update(name: string, ...given: readonly unknown[]): Promise<unknown> {
@@ -161,7 +167,7 @@ export class RunHandle {
   getUpdate(name: string, updateId: string): UpdateHandle {
     assertWellFormed(name, "getUpdate: name");
     assertWellFormed(updateId, "getUpdate: updateId");
-    return new UpdateHandle(this.#dependencies.service, this.workflowId, { name, updateId });
+    return new UpdateHandle(this.#dependencies, this.workflowId, { name, updateId });
   }
 
   async cancel(options?: EndOptions): Promise<void> {
@@ -239,7 +245,7 @@ export class RunHandle {
     const { summary, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
     for (const [name, payload] of details.variables)
-      values.push([name, decodePayload(payload, name)]);
+      values.push([name, decodeLeniently(payload, name)]);
     return {
       ...summary,
       ...details,
@@ -282,8 +288,8 @@ export class RunHandle {
     name: string,
     options?: StreamOptions,
   ): AsyncGenerator<StreamPart<T>, void, undefined> {
-    const { service, callTimeoutMs } = this.#dependencies;
-    return readStream<T>(name, options, { service, callTimeoutMs, target: this.#target });
+    const { service, callTimeoutMs, decode } = this.#dependencies;
+    return readStream<T>(name, options, { service, callTimeoutMs, decode, target: this.#target });
   }
 
   async #startUpdate(
@@ -302,7 +308,7 @@ export class RunHandle {
       request,
       this.#bounds("update", bounds),
     );
-    return new UpdateHandle(service, this.workflowId, started);
+    return new UpdateHandle(this.#dependencies, this.workflowId, started);
   }
 
   /** Reads the run's workflow name and version from the cluster, for a run that this node does not know yet. */
@@ -329,13 +335,11 @@ export class RunHandle {
 }
 
 function objectOf(payload: Uint8Array | null, field: string): JsonObject {
-  return payload === null ? {} : (decodePayload(payload, field) as JsonObject);
+  return payload === null ? {} : (decodeLeniently(payload, field) as JsonObject);
 }
 
 /** The service and run from which a stream is read. */
-interface StreamSource {
-  readonly service: WorkflowService;
-  readonly callTimeoutMs: number;
+interface StreamSource extends Pick<HandleDependencies, "service" | "callTimeoutMs" | "decode"> {
   readonly target: RunTarget;
 }
 
@@ -369,7 +373,7 @@ async function* readStream<T>(
     for (const part of parts) {
       const offset = from;
       from += 1;
-      yield streamPart<T>(part, offset);
+      yield streamPart<T>(part, offset, source.decode ?? decodePayload);
     }
     if (isLast || (!wait && parts.length === 0)) return;
   }
@@ -382,10 +386,10 @@ function offsetFrom(field: string, from: number = 0): number {
   throw new InvalidArgumentError({ field, expected, found: describeValue(from) });
 }
 
-function streamPart<T>(part: StreamRowPart, offset: number): StreamPart<T> {
+function streamPart<T>(part: StreamRowPart, offset: number, decode: Decode): StreamPart<T> {
   const { type, step } = part;
   if (type === "reset") return { type, offset, step };
-  return { type, offset, step, chunk: decodePayload(part.payload, `chunk ${offset}`) as T };
+  return { type, offset, step, chunk: decode(part.payload, `chunk ${offset}`) as T };
 }
 
 /** Options for waiting for the result of an update. */
@@ -421,10 +425,14 @@ export class UpdateHandle implements UpdateRun {
   readonly workflowId: string;
   readonly updateId: string;
   readonly #name: string;
-  readonly #service: WorkflowService;
+  readonly #dependencies: HandleDependencies;
 
-  constructor(service: WorkflowService, workflowId: string, { name, updateId }: StartedUpdate) {
-    this.#service = service;
+  constructor(
+    dependencies: HandleDependencies,
+    workflowId: string,
+    { name, updateId }: StartedUpdate,
+  ) {
+    this.#dependencies = dependencies;
     this.workflowId = workflowId;
     this.updateId = updateId;
     this.#name = name;
@@ -439,15 +447,21 @@ export class UpdateHandle implements UpdateRun {
       timeoutMs: timeout === undefined ? undefined : parseTimeLeft(timeout, "result.timeout"),
       abortSignal: checkedSignal("result.abortSignal", abortSignal),
     };
-    const outcome = await this.#service.updateOutcome(workflowId, { name, updateId }, bounds);
-    return updateResultOf(workflowId, name, outcome);
+    const { service, decode } = this.#dependencies;
+    const outcome = await service.updateOutcome(workflowId, { name, updateId }, bounds);
+    return updateResultOf(workflowId, name, outcome, decode);
   }
 }
 
 /** Returns the result of an update. @throws {UpdateFailedError} or {UpdateRefusedError} */
-export function updateResultOf(workflowId: string, name: string, outcome: Outcome): unknown {
+export function updateResultOf(
+  workflowId: string,
+  name: string,
+  outcome: Outcome,
+  decode: Decode = decodePayload,
+): unknown {
   if (outcome.type === "value") {
-    return decodePayload(outcome.payload, `answer of update ${JSON.stringify(name)}`);
+    return decode(outcome.payload, `answer of update ${JSON.stringify(name)}`);
   }
   const cause = errorOf(outcome.failure);
   // The validator of an update that was accepted before the run started.

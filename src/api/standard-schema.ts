@@ -3,6 +3,7 @@
  * dependencies.
  */
 import { InvalidArgumentError, ValidationError, type ValidationIssue } from "../errors/index.ts";
+import { assertDecoded } from "../model/values/payload-codec.ts";
 import { isThenable } from "../util/thenable.ts";
 import { describeValue } from "./options.ts";
 
@@ -58,6 +59,7 @@ export function withValidated<T>(
 ): T | Promise<T> {
   const { schema, field } = checked;
   if (schema === undefined) return use(value);
+  assertDecoded(value);
   const result = schema["~standard"].validate(value);
   if (!isThenable(result)) return use(outputOf(result, field));
   return Promise.resolve(result).then((settled) => use(outputOf(settled, field)));

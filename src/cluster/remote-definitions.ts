@@ -16,7 +16,7 @@ import { errorOf, failureOf } from "../model/failure.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
 import { type MessageCodec, messageCodec } from "../model/message-codec.ts";
 import type { Published } from "../model/published.ts";
-import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
+import { decodeLeniently, encodePayload } from "../model/values/payload-codec.ts";
 import {
   bytes,
   choice,
@@ -178,7 +178,7 @@ async function handlePrepare(
     const field = "input";
     const value = await withValidated(
       { schema: registered.input, field },
-      decodePayload(input, field),
+      decodeLeniently(input, field),
       (valid) => valid,
     );
     const output = encodePayload(value, { field, limitBytes });

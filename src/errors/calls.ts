@@ -94,6 +94,19 @@ export class UnserializableValueError extends RaftworkError {
   }
 }
 
+/** A value contains an instance of a type that this process has not registered. */
+export class TypeNotRegisteredError extends RaftworkError {
+  readonly code = "ERR_TYPE_NOT_REGISTERED";
+  readonly retryable = false;
+  /** The `name` with which another process has registered the type. */
+  readonly typeName: string;
+
+  constructor({ typeName }: { typeName: string }) {
+    super(`Type ${JSON.stringify(typeName)} is not registered in this process; call registerType`);
+    this.typeName = typeName;
+  }
+}
+
 /** The call needs the leader of the group, and this node is not the leader. */
 export class NotLeaderError extends RaftworkError {
   readonly code = "ERR_NOT_LEADER";

@@ -1,6 +1,6 @@
 /** The state of one graph run. Merges the changes of concurrent nodes and records their conflicts. */
-import { isDeepStrictEqual } from "node:util";
 import type { GraphConflict } from "../api/graph.ts";
+import { isSameValue } from "../api/same-value.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
 import { NOT_PLAIN, plainCopy, setField } from "../model/values/payload-walk.ts";
@@ -170,7 +170,7 @@ export function difference(
   path: readonly string[] = [],
 ): Change[] {
   if (!isPlain(before) || !isPlain(after)) {
-    return isDeepStrictEqual(before, after) ? [] : [[path, after]];
+    return isSameValue(before, after) ? [] : [[path, after]];
   }
   const removed = Object.keys(before).filter((key) => !Object.hasOwn(after, key));
   return [

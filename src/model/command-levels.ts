@@ -6,6 +6,7 @@
  * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
  */
 import { REPLAY_RULES_LEVEL } from "./replay-rules.ts";
+import { TYPE_KEY } from "./values/value-types.ts";
 import { type Cursor, readVarint } from "./varint.ts";
 import { malformed, uint32 } from "./wire.ts";
 
@@ -168,7 +169,7 @@ export const METADATA_KEY = "raftwork:metadata";
 /** Level of the payloads that {@link levelOfPayloads} finds. */
 export const PAYLOAD_LEVEL = 4;
 
-const PAYLOAD_MARKS = [`"${METADATA_KEY}":`];
+const PAYLOAD_MARKS = [`"${METADATA_KEY}":`, `"${TYPE_KEY}":`];
 
 /**
  * Returns the level that the payloads in these bytes need, however deeply they are nested. Payloads

@@ -249,7 +249,8 @@ function tryEncode(
   limitBytes: number,
 ): Uint8Array | null {
   try {
-    return encodeWithNotes(value, notes, { field: "error", limitBytes });
+    // Every node must read the same fields, whichever types it has.
+    return encodeWithNotes(value, notes, { field: "error", limitBytes, ignoresTypes: true });
   } catch {
     // Too large or not serializable, so the caller omits it.
     return null;

@@ -85,7 +85,12 @@ import type { Outcome } from "../model/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
-import { decodePayload, encodeChecked, encodePayload } from "../model/values/payload-codec.ts";
+import {
+  decodeLeniently,
+  decodeWithoutTypes,
+  encodeChecked,
+  encodePayload,
+} from "../model/values/payload-codec.ts";
 import { listSchedules, makeSchedule, scheduleOf } from "../schedules/schedule-handle.ts";
 import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
@@ -273,10 +278,11 @@ export class RunClient implements WorkflowClient {
     return Object.assign(new RunClient({ ...this.#options, metadata }), this);
   }
 
-  /** @internal Returns a handle on the run that a request addresses. */
+  /** @internal Returns a handle on the run that a request addresses. It needs no types. */
   runAt(target: RunTarget): RunHandle {
     assertWellFormed(target.workflowId, "getRun.workflowId");
-    return new RunHandle(this.#handleDependencies(), { ...target, started: false, workflow: null });
+    const dependencies = { ...this.#handleDependencies(), decode: decodeWithoutTypes };
+    return new RunHandle(dependencies, { ...target, started: false, workflow: null });
   }
 
   /** @internal The log clock, in ms since 1970. */
@@ -503,7 +509,7 @@ async function prepareRemotely(
   const queue = made.queue === null ? null : { name: made.queue };
   return {
     workflow: { ...workflow, runTimeoutMs, retentionMs, queue, input: undefined },
-    input: decodePayload(made.input, field),
+    input: decodeLeniently(made.input, field),
     bounds: { ...bounds, timeoutMs: leftMs },
   };
 }

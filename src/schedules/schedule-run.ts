@@ -8,10 +8,10 @@
  * leader's signal (workflow/jobs/background-jobs.ts) switches it to rules 2.
  */
 
-import { isDeepStrictEqual } from "node:util";
 import type { StepContext } from "../api/context.ts";
 import type { OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { ChildOptions, ChildRun } from "../api/other-runs.ts";
+import { isSameValue } from "../api/same-value.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { ScheduleNotFoundError } from "../errors/index.ts";
 import { METADATA_KEY } from "../model/command-levels.ts";
@@ -220,7 +220,7 @@ export class ScheduleRun {
   #set({ spec, revision }: SpecChange): boolean {
     this.#markChanged();
     if (revision !== null && revision !== this.#revision) return false;
-    if (isDeepStrictEqual(spec, this.#spec)) return true;
+    if (isSameValue(spec, this.#spec)) return true;
     const now = this.#ctx.now();
     if (this.#progress !== null) {
       const after = spec.startAt === this.#spec.startAt ? now : initialTime(spec, now);

@@ -7,7 +7,7 @@ import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { isChildKey } from "../model/operation-key.ts";
 import { RECORDING_HEADER, RECORDING_TYPE, recordedLine } from "../model/recorded-history.ts";
-import { decodePayload } from "../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../model/values/payload-codec.ts";
 import { invariant } from "../util/assert.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "./answers.ts";
 import type { CheckedOptions } from "./serve-options.ts";
@@ -279,7 +279,7 @@ function valueOf(
   if (value === undefined) return preview ? { preview } : { value: shownPayload(payload, view) };
   // The end of a child: its status, and the payload as `result`.
   if (preview === undefined) {
-    return { value: shownValue({ ...value, result: decodePayload(payload, "result") }, view) };
+    return { value: shownValue({ ...value, result: decodeWithoutTypes(payload, "result") }, view) };
   }
   const text = `${JSON.stringify(value).slice(0, -1)},"result":${preview.text}`;
   return { preview: { ...preview, text } };

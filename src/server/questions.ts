@@ -8,7 +8,7 @@ import { isPromiseKey, parseOperationKey } from "../model/operation-key.ts";
 import { decodeLastEvent } from "../model/run-record.ts";
 import { historyKey } from "../model/state-keys.ts";
 import { readValue } from "../model/state-rows.ts";
-import { decodePayload } from "../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../model/values/payload-codec.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { ApprovalAnswer, AwaitedSignal, RunAnswer, RunRow, Value } from "./answers.ts";
@@ -34,7 +34,7 @@ const pendingApprovals = v.record(
 
 /** Returns the requests in a value of the variable `approvals`. */
 export function approvalsIn(payload: Uint8Array | undefined, view: ValueView): ApprovalAnswer[] {
-  const pending = payload === undefined ? null : decodePayload(payload, APPROVALS_VARIABLE);
+  const pending = payload === undefined ? null : decodeWithoutTypes(payload, APPROVALS_VARIABLE);
   if (!v.is(pendingApprovals, pending)) return [];
   return Object.entries(pending).map(([id, call]) => {
     const input = shownValue(call.input ?? null, view);

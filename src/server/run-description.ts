@@ -11,7 +11,7 @@ import { parseOperationKey } from "../model/operation-key.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { readValue } from "../model/state-rows.ts";
 import { STREAM_CODEC, streamKey } from "../model/stream-commands.ts";
-import { decodePayload } from "../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../model/values/payload-codec.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { ChildAnswer, PendingOperationAnswer, RunAnswer, StreamSummary } from "./answers.ts";
 import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "./questions.ts";
@@ -44,7 +44,7 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
   const failure = currentFailure(node, run, status);
   const { values, previews } = shownPayloads(variables, valueBytesMax, view);
   const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
-    payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
+    payload === null ? {} : shownValues(decodeWithoutTypes(payload, field) as JsonObject, view);
   const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
   const asOf = node.asOf();
   const waitMs = reader.waitMs(summary, asOf.time);

@@ -63,7 +63,7 @@ export const streamReads: readonly Route[] = [
       }
       // Look the run up first: the status reports a missing run, and is sent before the first line.
       const { workflowId, runNumber, startedAt, status } = await node.find(target);
-      const run = node.runtime.getRun(workflowId, { runNumber });
+      const run = node.runtime.runAt({ workflowId, runNumber });
       const options = { from, follow, consistency: query.consistency, abortSignal };
       const parts = run.stream(name, options);
       const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);

@@ -4,7 +4,11 @@
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
-import { decodePayload, encodePayload, isUndefinedPayload } from "../model/values/payload-codec.ts";
+import {
+  decodeLeniently,
+  encodePayload,
+  isUndefinedPayload,
+} from "../model/values/payload-codec.ts";
 import type { ExactFailure, ExactValue, Value, ValuePreview } from "./answers.ts";
 
 /** The value format that a caller requested, and whether values are hidden from it. */
@@ -109,7 +113,7 @@ export function shownValues(
  */
 export function decodeInput(value: Value | undefined, field: string, isExact: boolean): unknown {
   if (!isExact || value === undefined) return value;
-  return notTooDeep(field, () => decodePayload(payloadOf(value), field));
+  return notTooDeep(field, () => decodeLeniently(payloadOf(value), field));
 }
 
 /** Calls a function that recurses through a caller's value. @throws {InvalidArgumentError} if the stack overflows. */

@@ -5,7 +5,11 @@
  * All its data is derived from the state and from effects, so it can be rebuilt after a restart.
  */
 
-import { NonDeterminismError, RuntimeClosedError } from "../errors/index.ts";
+import {
+  NonDeterminismError,
+  RuntimeClosedError,
+  TypeNotRegisteredError,
+} from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
 import type { RunName } from "../model/state-keys.ts";
@@ -223,11 +227,13 @@ export class WorkflowEngine implements ExecutorHost {
     return stepsOnNode(this.#slots.get(name), (run && this.assigned?.attemptsOf(run)) ?? []);
   }
 
-  /** Returns the runs that are blocked here because their histories do not fit this node's code. */
+  /** Returns the runs that are blocked here because their histories do not fit this node's code or types. */
   divergedRuns(): RunName[] {
     const blockedBy = (run: RunName): unknown => this.#slots.get(run)?.executor?.blockedBy;
     return [...this.#slots.blocked()].filter(
-      (run) => blockedBy(run) instanceof NonDeterminismError,
+      (run) =>
+        blockedBy(run) instanceof NonDeterminismError ||
+        blockedBy(run) instanceof TypeNotRegisteredError,
     );
   }
 

@@ -197,6 +197,10 @@ test("30: steps and children see the tenant of their request", async () => {
   );
 });
 
+test("31: a row has its Decimal again after a restart", async () => {
+  expect((await example("31-own-classes.ts")).trim()).toBe("three times 12.50 is 37.50");
+});
+
 test("22: the trace of an order has both attempts of its step, and its child", async () => {
   const output = await example("22-traces.ts");
   expect(output.trim().split("\n")).toEqual([

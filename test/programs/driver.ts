@@ -26,6 +26,7 @@ const probe = defineWorkflow({ name: "probe", version: 1, queue: ONE_SLOT }, asy
 export async function runProgram(program: Program, nodes: number): Promise<Ledger> {
   const world = new World();
   world.tenant = program.hasTenant && "acme";
+  if (program.hasOwnType) world.sealReceipts();
   const neighbours = new Neighbours(world);
   const interpreter = new Interpreter(program, world, "old");
   const [oldCode = [], newCode = []] = [interpreter, new Interpreter(program, world, "new")].map(
@@ -300,8 +301,10 @@ class Driver {
   /** The final state of a graph says which effects it relies on. */
   #noteState(run: EndedRun, { order, ...receipts }: GraphState): void {
     for (const [name, receipt] of Object.entries(receipts)) {
-      if (typeof receipt === "string")
-        this.#ledger.notesOf(run).receipts.set(`${run.workflowId}/${name}`, receipt);
+      if (receipt === null) continue;
+      this.#ledger
+        .notesOf(run)
+        .receipts.set(`${run.workflowId}/${name}`, this.#world.keyIn(receipt));
     }
     if (
       !Array.isArray(order) ||

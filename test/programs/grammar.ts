@@ -223,8 +223,13 @@ function throughJson(program: Program): Program {
 class Programs extends fc.Arbitrary<Program> {
   generate(random: fc.Random): fc.Value<Program> {
     const plain = throughJson(drawn.generate(random, undefined).value);
-    // Derived from the seed, so that it draws no number.
-    const program: Program = (plain.seed ?? 0) % 2 === 1 ? { ...plain, hasTenant: true } : plain;
+    // Derived from the seed, so that they draw no number.
+    const { seed = 0 } = plain;
+    const program: Program = {
+      ...plain,
+      ...(seed % 2 === 1 && { hasTenant: true }),
+      ...(seed % 3 === 1 && { hasOwnType: true }),
+    };
     const isDeployed = random.nextInt(1, 100) <= 37;
     const deployed = isDeployed ? withDeployment(program, random) : program;
     return new fc.Value(throughJson(withExclusiveHandlers(deployed, random)), undefined);

@@ -25,7 +25,7 @@ import {
   type Program,
   type Workflow,
 } from "./program.ts";
-import { ONE_SLOT, stepOptionsOf, type World } from "./world.ts";
+import { ONE_SLOT, type Receipt, stepOptionsOf, type World } from "./world.ts";
 
 /** The history limit of a program with a long graph. A graph continues as new at half of it. */
 export const HISTORY_EVENTS_MAX = 300;
@@ -354,8 +354,9 @@ export class Interpreter {
         stepOptionsOf(repeatable),
       );
     }
-    const compensate = (receipt: string, step: StepContext) => world.undo(site, step, receipt);
-    const perform = (step: StepContext): Promise<string> => {
+    const compensate = (receipt: Receipt, step: StepContext) =>
+      world.undo(site, step, world.keyIn(receipt));
+    const perform = (step: StepContext): Promise<Receipt> => {
       account?.read("a step");
       return world.perform(site, step);
     };
@@ -364,7 +365,7 @@ export class Interpreter {
       perform,
       undo === "compensate" ? { ...options, compensate } : options,
     );
-    notes.receipts.set(site.path, receipt);
+    notes.receipts.set(site.path, world.keyIn(receipt));
   }
 
   async #scope(name: string, block: Omit<BlockOf<"scope">, "type">, frame: Frame): Promise<void> {
@@ -484,7 +485,7 @@ export class Interpreter {
   #codeOf(node: GraphNode, isDefined: boolean, canStart?: (state: GraphState) => boolean): object {
     const world = this.#world;
     const name = this.#nameOf(node);
-    const resultOf = (receipt: string | null) => ({
+    const resultOf = (receipt: Receipt | null) => ({
       update: { [name]: receipt, ...(isDefined ? { order: [name] } : {}) },
       nextNodes: this.nextNodes(node.next),
       data: receipt,
@@ -501,9 +502,10 @@ export class Interpreter {
       if (canStart?.(state) === false) world.ledger.violated("a node starts when it can", name);
       return resultOf(await world.perform(siteOf(step.workflowId), step));
     };
-    const compensate = (step: StepContext, { data }: { data: string }) => {
-      const workflowId = world.ledger.effects.get(data)?.by.run.workflowId ?? "";
-      return world.undo(siteOf(workflowId), step, data);
+    const compensate = (step: StepContext, { data }: { data: Receipt }) => {
+      const key = world.keyIn(data);
+      const workflowId = world.ledger.effects.get(key)?.by.run.workflowId ?? "";
+      return world.undo(siteOf(workflowId), step, key);
     };
     return { ...stepOptionsOf(node), execute, ...(node.undo === undefined ? {} : { compensate }) };
   }

@@ -134,6 +134,8 @@ export interface Program {
   readonly replaysAlways?: true;
   /** The root is started for a tenant, which interceptors carry into every attempt. */
   readonly hasTenant?: true;
+  /** Steps and graph nodes return their receipts as instances of a registered class. */
+  readonly hasOwnType?: true;
   readonly root: Workflow | Graph | RegisteredGraph;
   readonly actions: readonly Action[];
 }

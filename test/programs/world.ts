@@ -4,6 +4,7 @@ import {
   defineQueue,
   type Interceptor,
   type Logger,
+  registerType,
   type StepContext,
   type StepOptions,
 } from "../../src/index.ts";
@@ -15,6 +16,22 @@ export const ONE_SLOT = defineQueue({ name: "one slot", concurrency: 1 });
 
 /** The tenant of the request or the attempt in progress. */
 export const TENANTS = new AsyncLocalStorage<string | undefined>();
+
+/** A receipt as an instance of a registered class. */
+class SealedReceipt {
+  readonly #key: string;
+
+  constructor(key: string) {
+    this.#key = key;
+  }
+
+  toString(): string {
+    return this.#key;
+  }
+}
+
+/** Its text is the idempotency key of the effect. */
+export type Receipt = string | SealedReceipt;
 
 /** The warning that names a step of unknown outcome. */
 const UNKNOWN_OUTCOME = /outcome.*unknown|unknown.*outcome/;
@@ -59,6 +76,26 @@ export class World {
     step: (step, next) => TENANTS.run(step.metadata["tenant"], next),
   };
 
+  #hasOwnType = false;
+
+  /** Makes receipts instances of a registered class. */
+  sealReceipts(): void {
+    this.#hasOwnType = true;
+    registerType({
+      name: "Receipt",
+      is: (value) => value instanceof SealedReceipt,
+      encode: String,
+      decode: (key) => new SealedReceipt(key),
+    });
+  }
+
+  /** Returns the key in a receipt that has come back from the log. */
+  keyIn(receipt: unknown): string {
+    if (receipt instanceof SealedReceipt !== this.#hasOwnType)
+      this.ledger.violated("a value keeps its class", JSON.stringify(receipt));
+    return String(receipt);
+  }
+
   /** The logger for the runtime. */
   logger(bound: object = {}): Logger {
     const warn = (fields: object, message: string): void => {
@@ -92,7 +129,7 @@ export class World {
   }
 
   /** Makes the effect of a step, and returns its receipt. */
-  async perform(site: Site, step: StepContext): Promise<string> {
+  async perform(site: Site, step: StepContext): Promise<Receipt> {
     const { effects } = this.ledger;
     const { ms, fails } = site.work;
     const key = step.idempotencyKey;
@@ -100,7 +137,7 @@ export class World {
     if (!effects.has(key)) await this.#wait(attempt, step, ms);
     const at = this.#end(attempt, step, effects.has(key) ? undefined : fails);
     if (!effects.has(key)) effects.set(key, { by: attempt, at, undoneBy: [] });
-    return key;
+    return this.#hasOwnType ? new SealedReceipt(key) : key;
   }
 
   /** Undoes the effect with this receipt; without one, whatever stands at the site. */

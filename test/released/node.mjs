@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 const [, , build, executions, options] = process.argv;
 const { exports } = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
 const entry = pathToFileURL(join(build, exports["."].default));
-const { defineGraph, defineWorkflow, WorkflowRuntime } = await import(entry.href);
+const { defineGraph, defineWorkflow, registerType, WorkflowRuntime } = await import(entry.href);
 
 /** Keeps every booking, so one that is delivered twice shows twice. */
 const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
@@ -93,6 +93,32 @@ const payout = defineWorkflow({ name: "payout", version: 1 }, async (ctx) => {
   await ctx.step("pay", effect(ctx, "pay"));
 });
 
+// Releases have no types.
+registerType?.({
+  name: "URLSearchParams",
+  is: (value) => value instanceof URLSearchParams,
+  encode: String,
+  decode: (text) => new URLSearchParams(text),
+});
+
+/** Its step runs on an upgraded node, and returns an instance of a registered class. */
+const typed = defineWorkflow({ name: "typed", version: 1 }, async (ctx, label) => {
+  const make = (step) => {
+    effect(ctx, "make")(step);
+    return new URLSearchParams("a=1");
+  };
+  return (await ctx.step("make", make, { runOn: { label } })).get("a");
+});
+
+const tenant = defineWorkflow({ name: "tenant", version: 1 }, async (ctx) => ctx.metadata);
+
+/** Releases refuse the option, and replay the same call without it. */
+const landlord = defineWorkflow({ name: "landlord", version: 1 }, async (ctx) => {
+  await ctx.step("before", effect(ctx, "before"));
+  const options = process.env.BUILD === "current" ? { metadata: { tenant: "acme" } } : {};
+  return ctx.runChild(tenant, undefined, options);
+});
+
 /** Each signal adds 6 to the sum, in three parallel nodes. */
 const SUMS = {
   name: "sums",
@@ -127,7 +153,19 @@ const postgresEntry = postgres && pathToFileURL(join(build, exports["./postgres"
 const opened = WorkflowRuntime.open({
   ...others,
   ...(postgres && { log: (await import(postgresEntry.href)).postgresLog(postgres) }),
-  workflows: [account, transfer, report, owner, order, rules, payout, ...graphs()],
+  workflows: [
+    account,
+    transfer,
+    report,
+    owner,
+    order,
+    rules,
+    payout,
+    typed,
+    tenant,
+    landlord,
+    ...graphs(),
+  ],
   logLevel: "warn",
 });
 
@@ -146,6 +184,9 @@ const CALLS = {
   start: async (runtime, name, workflowId, input) => {
     await runtime.startWorkflow(name, input, { workflowId });
   },
+  startWith: (runtime, name, options) => runtime.runWorkflow(name, undefined, options),
+  signalInstance: (runtime, workflowId) =>
+    runtime.getRun(workflowId).signal("any", new URLSearchParams()),
   transferLeadership: (runtime, to) => runtime.cluster.transfer({ to }),
   backup: (runtime, file) => runtime.backup(file),
   restore: (_runtime, file, dataDir) => WorkflowRuntime.restore(file, { dataDir }),

@@ -2,8 +2,8 @@
  * Encodes and decodes payloads. A value either survives the round trip or is rejected.
  *
  * The first byte is the format: 0 for plain JSON, 1 for superjson, which covers Date, Map, Set, BigInt, URL, RegExp, bytes, built-in
- * errors, undefined, NaN, the infinities and -0. A walk over the value picks the format and rejects everything else with its path, because
- * superjson would silently flatten, drop or accept most of it.
+ * errors, undefined, NaN, the infinities, -0 and registered types. A walk over the value picks the format and rejects everything else
+ * with its path, because superjson would silently flatten, drop or accept most of it.
  *
  * As with JSON and structuredClone, non-enumerable fields and symbol keys are omitted, and getters are read.
  *
@@ -15,12 +15,20 @@ import {
   MalformedBytesError,
   PackageIncompleteError,
   PayloadTooLargeError,
+  TypeNotRegisteredError,
 } from "../../errors/index.ts";
 import { BRIEF, utf8Length } from "../../util/slab.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
 import { loadSuperjson } from "./load-superjson.cjs";
-import { bytesOfText, exactCopy, isErrorParts, WrittenBytes } from "./payload-copy.ts";
+import { bytesOfText, exactCopy, isErrorParts, isTypeParts, WrittenBytes } from "./payload-copy.ts";
 import { NOT_PLAIN, type PayloadOptions, plainCopy } from "./payload-walk.ts";
+import {
+  EncodedInstance,
+  reviveInstance,
+  TYPE_KEY,
+  type TypeParts,
+  valueTypes,
+} from "./value-types.ts";
 
 export type { PayloadOptions };
 
@@ -87,6 +95,8 @@ interface CheckedPayload {
   readonly payload: Uint8Array;
   /** An independent copy. */
   readonly value: unknown;
+  /** True if the copy has an instance in its encoded form. */
+  readonly lacksType?: boolean;
 }
 
 /**
@@ -101,7 +111,8 @@ export function encodeChecked(value: unknown, options: PayloadOptions): CheckedP
   const { format, text, copy } = writtenExactly(value, options);
   const payload = toBytes(format, text, options);
   if (copy !== NOT_PLAIN) return { payload, value: copy };
-  return { payload, value: decodePayload(payload, options.field) };
+  const decoded = decodeLeniently(payload, options.field);
+  return { payload, value: decoded, lacksType: missingTypes.has(decoded as object) };
 }
 
 /** A value serialized as text. */
@@ -140,8 +151,13 @@ function plainCopyOf(value: unknown, { limitBytes }: PayloadOptions): unknown {
 /**
  * Decodes a payload from `encodePayload`. Returns a fresh copy on every call.
  * @throws {MalformedBytesError} naming `field` if the bytes are not a payload.
+ * @throws {TypeNotRegisteredError}
  */
-export function decodePayload(bytes: Uint8Array, field: string): unknown {
+export function decodePayload(
+  bytes: Uint8Array,
+  field: string,
+  revive: Reviver = reviveInstance,
+): unknown {
   const format = bytes[0];
   if (format !== FORMAT_PLAIN && format !== FORMAT_RICH) {
     const found = format === undefined ? "no bytes" : `${format}`;
@@ -151,12 +167,61 @@ export function decodePayload(bytes: Uint8Array, field: string): unknown {
     const text = decoder.decode(bytes.subarray(1));
     if (format === FORMAT_PLAIN) return JSON.parse(text);
     if (text === UNDEFINED_TEXT) return undefined;
-    return richJson().deserialize(checkedRich(JSON.parse(text)), { inPlace: true });
+    return richValueOf(text, revive);
   } catch (cause) {
     if (cause instanceof PackageIncompleteError) throw cause;
+    if (cause instanceof TypeNotRegisteredError) throw cause;
     const found = cause instanceof Error ? cause.message : String(cause);
     throw new MalformedBytesError({ field, expected: "a payload", found }, { cause });
   }
+}
+
+/** Turns the stored form of an instance into a value. */
+type Reviver = (parts: TypeParts) => unknown;
+
+/** The reviver of the payload that is being decoded. superjson passes no argument on. */
+let reviver: Reviver = reviveInstance;
+
+function richValueOf(text: string, revive: Reviver): unknown {
+  const outer = reviver;
+  reviver = revive;
+  try {
+    return richJson().deserialize(checkedRich(JSON.parse(text)), { inPlace: true });
+  } finally {
+    reviver = outer;
+  }
+}
+
+/** The first missing type of each value that `decodeLeniently` has returned. */
+const missingTypes = new WeakMap<object, TypeNotRegisteredError>();
+
+/**
+ * Decodes a payload that is only shown or passed on. Instances of types that this process has not
+ * registered stay in their encoded form.
+ * @throws {MalformedBytesError}
+ */
+export function decodeLeniently(bytes: Uint8Array, field: string): unknown {
+  try {
+    return decodePayload(bytes, field);
+  } catch (error) {
+    if (!(error instanceof TypeNotRegisteredError)) throw error;
+    const value = decodePayload(bytes, field, (parts) =>
+      valueTypes.has(parts[TYPE_KEY]) ? reviveInstance(parts) : new EncodedInstance(parts),
+    );
+    missingTypes.set(Object(value) as object, error);
+    return value;
+  }
+}
+
+/** @throws {TypeNotRegisteredError} if `decodeLeniently` has left an encoded form in the value. */
+export function assertDecoded(value: unknown): void {
+  const error = missingTypes.get(value as object);
+  if (error !== undefined) throw error;
+}
+
+/** Decodes a payload, and leaves all instances of registered types in their encoded form. */
+export function decodeWithoutTypes(bytes: Uint8Array, field: string): unknown {
+  return decodePayload(bytes, field, (parts) => new EncodedInstance(parts));
 }
 
 /**
@@ -214,8 +279,8 @@ function richJson(): SuperJSON {
   return instance;
 }
 
-// superjson types the serialized parts of an error as JSON, but it recurses into them, so they may be rich values.
-type WrittenError = { [key: string]: never };
+// superjson types the parts of an error or an instance as JSON, but it recurses into them, so they may be rich values.
+type WrittenParts = { [key: string]: never };
 
 function newRichJson(): SuperJSON {
   const rich = newInstance();
@@ -227,13 +292,21 @@ function newRichJson(): SuperJSON {
     },
     "bytes",
   );
-  rich.registerCustom<ErrorParts, WrittenError>(
+  rich.registerCustom<ErrorParts, WrittenParts>(
     {
       isApplicable: isErrorParts,
-      serialize: (parts) => parts as unknown as WrittenError,
+      serialize: (parts) => parts as unknown as WrittenParts,
       deserialize: (parts) => reviveError(parts as unknown as ErrorParts) as unknown as ErrorParts,
     },
     "error",
+  );
+  rich.registerCustom<TypeParts, WrittenParts>(
+    {
+      isApplicable: isTypeParts,
+      serialize: (parts) => parts as unknown as WrittenParts,
+      deserialize: (parts) => reviver(parts as unknown as TypeParts) as TypeParts,
+    },
+    "instance",
   );
   return rich;
 }

@@ -19,6 +19,13 @@ import {
   SEPARATE_PROPERTIES,
 } from "./error-revival.ts";
 import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
+import {
+  EncodedInstance,
+  findType,
+  TYPE_KEY,
+  type TypeParts,
+  type ValueType,
+} from "./value-types.ts";
 
 /** A copy that is ready to be serialized. */
 interface ExactCopy {
@@ -52,6 +59,13 @@ export function isErrorParts(value: unknown): value is ErrorParts {
   return typeof value === "object" && value !== null && errorParts.has(value);
 }
 
+const typeParts = new WeakSet<object>();
+
+/** True for the parts that represent an instance of a registered type in a copy. */
+export function isTypeParts(value: unknown): value is TypeParts {
+  return isObject(value) && typeParts.has(value);
+}
+
 /** Keys that could reach a prototype when rich values are deserialized. */
 const PROTOTYPE_KEYS: ReadonlySet<PropertyKey> = new Set(["__proto__", "constructor", "prototype"]);
 
@@ -63,12 +77,15 @@ const WITH_ERRORS: ReadonlySet<string> = new Set(["AggregateError", "SagaFailedE
 
 const IDENTIFIER = /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u;
 
+type Encoder = Pick<ValueType, "name" | "encode">;
+
 class Copying {
   readonly #options: PayloadOptions;
   readonly #path: string[];
   readonly #ancestors: object[] = [];
   #left: number;
   #isRich = false;
+  #ignoresTypes: boolean;
   /** Total length of the keys from the enclosing rich value to the current position. They are written again with each rich value. */
   #keysLength = 0;
   /** Path of the first key that is not allowed together with a rich value. */
@@ -78,6 +95,7 @@ class Copying {
     this.#options = options;
     this.#left = options.limitBytes;
     this.#path = [options.field];
+    this.#ignoresTypes = options.ignoresTypes === true;
   }
 
   copy(value: unknown): ExactCopy {
@@ -134,13 +152,42 @@ class Copying {
     this.#ancestors.push(value);
     const keysLength = this.#keysLength;
     const name = decodedClass(value);
+    const type = this.#ignoresTypes ? undefined : this.#applicableType(value, name);
     let copy: unknown;
-    if (name === "Object") copy = this.#copiedFields(value);
+    if (type !== undefined) copy = this.#copiedInstance(value, type);
+    else if (name === "Object") copy = this.#copiedFields(value);
     else if (name === "Array" && Array.isArray(value)) copy = this.#copiedItems(value);
     else copy = this.#copiedRich(value, name);
     this.#keysLength = keysLength;
     this.#ancestors.pop();
     return copy;
+  }
+
+  /** Returns the type by which an object is stored, if any. `name` is its {@link decodedClass}. */
+  #applicableType(value: object, name: string | null): Encoder | undefined {
+    if (value instanceof EncodedInstance)
+      return { name: value[TYPE_KEY], encode: () => value.value };
+    const type = findType(value);
+    if (type === undefined || type.always === true) return type;
+    if (name === null && errorClassBack(value) === null) return type;
+    // Registering a type does not change how a value is stored that needs none.
+    try {
+      exactCopy(value, { field: "", limitBytes: this.#options.limitBytes, ignoresTypes: true });
+      return undefined;
+    } catch (error) {
+      return error instanceof UnserializableValueError ? type : undefined;
+    }
+  }
+
+  #copiedInstance(value: object, type: Encoder): TypeParts {
+    this.#takeRich();
+    this.#keysLength = 0;
+    this.#take(type.name.length);
+    this.#path.push(` (encoded as ${JSON.stringify(type.name)})`);
+    const parts = { [TYPE_KEY]: type.name, value: this.#copied(type.encode(value)) };
+    this.#path.pop();
+    typeParts.add(parts);
+    return parts;
   }
 
   #copiedItems(value: readonly unknown[]): unknown[] {
@@ -231,6 +278,9 @@ class Copying {
   }
 
   #copiedError(error: Error, own: string): ErrorParts {
+    // An error keeps the same parts, whether it is thrown or is in a value.
+    const ignoredTypes = this.#ignoresTypes;
+    this.#ignoresTypes = true;
     const name = this.#copiedText(error, "name");
     const className = classNameBeside(name, own);
     const classNames = classNamesOf(error).filter((other) => other !== own);
@@ -248,6 +298,7 @@ class Copying {
       errors: WITH_ERRORS.has(own) ? this.#copiedErrors(error as AggregateError) : null,
       ...(cause === LEFT_OUT ? null : { cause }),
     };
+    this.#ignoresTypes = ignoredTypes;
     errorParts.add(parts);
     return parts;
   }
@@ -365,9 +416,16 @@ function decodedClass(value: object): string | null {
 /** Describes a rejected object and suggests what to store instead. */
 function describeRefused(value: object): string {
   if ("then" in value) return "a promise (forgot await?)";
-  const what = `an instance of class ${classOf(value)}`;
+  const name = classOf(value);
+  const what = `an instance of class ${name}`;
   const instead = insteadOf(value);
-  return instead === null ? what : `${what}; keep ${instead}`;
+  const advice = instead === null ? [] : [`keep ${instead}`];
+  if (IDENTIFIER.test(name)) {
+    const functions = "encode: (value) => …, decode: (encoded) => …";
+    const type = `name: "${name}", is: (value) => value instanceof ${name}, ${functions}`;
+    advice.push(`call registerType({ ${type} })`);
+  }
+  return advice.length === 0 ? what : `${what}; ${advice.join(", or ")}`;
 }
 
 function insteadOf(value: object): string | null {

@@ -15,6 +15,8 @@ export interface PayloadOptions {
   readonly field: string;
   /** Maximum size of the encoded value (`payloadBytesMax`). */
   readonly limitBytes: number;
+  /** Encodes the value as if no type were registered. @defaultValue false */
+  readonly ignoresTypes?: boolean;
 }
 
 /** Remaining bytes of the limit. A walk subtracts only a lower bound of the encoded size. */

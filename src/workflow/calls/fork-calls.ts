@@ -26,7 +26,7 @@ import type { HistoryLimits } from "../../model/limits.ts";
 import { compensatedSaga } from "../../model/operation-key.ts";
 import { rulesAt } from "../../model/replay-rules.ts";
 import type { RunName } from "../../model/state-keys.ts";
-import { decodePayload } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -449,7 +449,7 @@ function startedBefore({
 /** Recognizes a graph by the input of its interpreter (graph/define-graph.ts). */
 function graphOf({ input }: RunStart, events: readonly EventSummary[]): ForkSource["graph"] {
   if (!events.some(({ key }) => key.startsWith("undo#"))) return null;
-  const given = decodePayload(input, "input") as
+  const given = decodeWithoutTypes(input, "input") as
     | { keepsDeadLetters?: unknown; renewal?: { done: unknown[] } }
     | null
     | undefined;

@@ -49,7 +49,7 @@ import {
 } from "../../model/state-keys.ts";
 import type { StateRow } from "../../model/state-reader.ts";
 import { readRow, readValue } from "../../model/state-rows.ts";
-import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMatch } from "../../util/search-text.ts";
@@ -408,7 +408,7 @@ export class RunReader {
     const known = attributesOf(this.#options.host.overlay, run);
     if (known.length === 0) return initial;
     const shown = new Map(
-      Object.entries(initial === null ? {} : (decodePayload(initial, "attributes") ?? {})),
+      Object.entries(initial === null ? {} : (decodeWithoutTypes(initial, "attributes") ?? {})),
     );
     for (const { name, value } of known) {
       if (value === null) shown.delete(name);

@@ -8,7 +8,7 @@ import {
   attributeBytes,
 } from "../../model/attribute-checks.ts";
 import type { RunStart } from "../../model/command.ts";
-import { decodePayload } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { ownCopy } from "../../util/slab.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 
@@ -50,7 +50,9 @@ export class RunAttributes {
   /** Whether the start set this name. If so, the state has to record its removal. */
   wasSetAtStart(name: string): boolean {
     if (this.#initial === null) return false;
-    this.#initialNames ??= new Set(Object.keys(decodePayload(this.#initial, "attributes") ?? {}));
+    this.#initialNames ??= new Set(
+      Object.keys(decodeWithoutTypes(this.#initial, "attributes") ?? {}),
+    );
     return this.#initialNames.has(name);
   }
 

@@ -8,7 +8,11 @@ import type { StepFn } from "../../api/context.ts";
 import type { StepQueue } from "../../api/queue.ts";
 import type { NewestWorkflows } from "../../api/start-request.ts";
 import type { ErrorCode } from "../../errors/base.ts";
-import { MalformedBytesError, UnknownCommandError } from "../../errors/index.ts";
+import {
+  MalformedBytesError,
+  TypeNotRegisteredError,
+  UnknownCommandError,
+} from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type {
   AttributesSet,
@@ -283,7 +287,9 @@ export class Operation {
       this.resolve(this.#hooks?.answered?.(event));
     } catch (error) {
       const isUnreadable =
-        isInstance(error, MalformedBytesError) || isInstance(error, UnknownCommandError);
+        isInstance(error, MalformedBytesError) ||
+        isInstance(error, TypeNotRegisteredError) ||
+        isInstance(error, UnknownCommandError);
       if (isUnreadable) throw error;
       this.reject(error);
     }

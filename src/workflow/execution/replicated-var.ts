@@ -11,6 +11,7 @@ import { InvalidArgumentError, VariableExistsError } from "../../errors/index.ts
 import type { Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
+import { findType } from "../../model/values/value-types.ts";
 import { ownCopy } from "../../util/slab.ts";
 import type { OperationHooks, OperationWork } from "./operation.ts";
 import { countedAs } from "./scope.ts";
@@ -184,6 +185,8 @@ function deepFreeze(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   // Object.freeze refuses views that have elements.
   if (ArrayBuffer.isView(value)) return value;
+  // The methods of a registered class may write to its fields.
+  if (findType(value) !== undefined) return value;
   for (const part of Object.values(value)) deepFreeze(part);
   return Object.freeze(value);
 }

@@ -85,6 +85,8 @@ function verdictOn(
   { name, payload: input }: ReceivedSignal,
   validate: (input: unknown) => unknown,
 ): Operation {
+  // An input that this node cannot decode blocks the run, and must not count as refused.
+  void executor.decode(() => decodePayload(input, inputOf(name)));
   const decide = (): Outcome => {
     let refusal: Error | undefined;
     try {

@@ -3,7 +3,7 @@
  * differently.
  */
 import type { Outcome } from "../../model/command.ts";
-import { decodePayload } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { sameBytes } from "./operation.ts";
 
 /** A node computed a value that differs from the committed one. The committed value counts. */
@@ -32,8 +32,8 @@ export function compareOutcomes(own: Outcome, committed: Outcome): Comparison {
   if (sameBytes(own.payload, committed.payload)) return EQUAL;
   try {
     const found = firstDifference(
-      decodePayload(own.payload, "own value"),
-      decodePayload(committed.payload, "committed value"),
+      decodeWithoutTypes(own.payload, "own value"),
+      decodeWithoutTypes(committed.payload, "committed value"),
     );
     return found === null ? EQUAL : { type: "different", ...found };
   } catch (error) {

@@ -5,7 +5,11 @@
  * Invariants: a result is proposed once per term, and an abandoned task has no effect. A task outlives the executor that created its
  * operation: after a replay it adopts the operation with the same key.
  */
-import { StepFailedError, StepInterruptedError } from "../../errors/index.ts";
+import {
+  StepFailedError,
+  StepInterruptedError,
+  TypeNotRegisteredError,
+} from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
@@ -124,6 +128,8 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
     operation.prepare({ payload, value: decodePayload(payload, operation.key) });
     return outcome;
   } catch (error) {
+    // The worker has decoded it. The run is blocked on this node when the result is committed.
+    if (error instanceof TypeNotRegisteredError) return outcome;
     return { type: "failure", failure: failureOf(error) };
   }
 }
@@ -132,7 +138,7 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
 export function stepOutcome(operation: Operation, value: unknown, limitBytes: number): Outcome {
   try {
     const checked = encodeChecked(value, new ResultOptions(operation.name, limitBytes));
-    operation.prepare(checked);
+    if (checked.lacksType !== true) operation.prepare(checked);
     return { type: "value", payload: checked.payload };
   } catch (error) {
     return { type: "failure", failure: failureOf(error) };

@@ -8,6 +8,7 @@
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { levelOfPayloads, PAYLOAD_LEVEL } from "../../model/command-levels.ts";
 import {
   decodeStepAssignments,
   encodeAssignmentsAnswer,
@@ -34,6 +35,8 @@ import {
 interface AssignedStepsOptions extends AttemptDependencies {
   readonly self: WorkerSettings;
   readonly link: StepLink;
+  /** Has the command level that all members support. */
+  readonly proposals: { readonly knownLevel: number };
   /** The boot id: random bytes that identify this process. */
   readonly bootId: Uint8Array;
   /** Scheduler for background work that no caller waits for. */
@@ -74,6 +77,8 @@ export class AssignedSteps {
   readonly #options: AssignedStepsOptions;
   readonly #leaseTokens: LeaseTokens;
   readonly #attempts = new AttemptTable();
+  /** Attempts whose end is reported when all members support its value. */
+  readonly #withheld = new WeakSet<AssignedAttempt>();
   #reporter: StepReporter | null = null;
   /** The latest known term, and its leader's replica id; 0 for none. */
   #term = 0;
@@ -353,7 +358,15 @@ export class AssignedSteps {
     };
     // Its leader is deposed. If the log records this worker, the next leader requests the result.
     if (attempt.leader.term < this.#term) onAcknowledged();
+    else if (this.#isTooNew(content.what)) this.#withheld.add(attempt);
     else this.#report(attempt.leader, attempt.assignment, { ...content, onAcknowledged });
+  }
+
+  /** An older leader would fail the step, or write a value that older members cannot read. */
+  #isTooNew(what: ReportedEnd): boolean {
+    const { knownLevel } = this.#options.proposals;
+    const payload = knownLevel < PAYLOAD_LEVEL ? payloadIn(what) : null;
+    return payload !== null && levelOfPayloads(payload) > knownLevel;
   }
 
   #report(
@@ -406,6 +419,7 @@ export class AssignedSteps {
       const before = scheduler.now() - REMEMBERED_MS;
       for (const attempt of this.#attempts) {
         if (attempt.obsoleteSince < before) this.#attempts.forget(attempt);
+        else if (this.#withheld.delete(attempt)) attempt.resend();
         else attempt.maybeLongRunning();
       }
       if (this.#attempts.size > 0) this.#scheduleCheck();
@@ -632,4 +646,11 @@ function sizeOf({ what }: StepReport): number {
   if (what.type === "retry") return FAILURE_BYTES + (what.lastHeartbeat?.length ?? 0);
   if (what.type !== "outcome") return 0;
   return what.outcome.type === "value" ? what.outcome.payload.length : FAILURE_BYTES;
+}
+
+/** Returns the result or the heartbeat in a report; null if it has neither. */
+function payloadIn(what: ReportedEnd): Uint8Array | null {
+  if (what.type === "heartbeat") return what.details;
+  if (what.type === "retry") return what.lastHeartbeat;
+  return what.type === "outcome" && what.outcome.type === "value" ? what.outcome.payload : null;
 }
