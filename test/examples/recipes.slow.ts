@@ -120,3 +120,15 @@ test("source: a feed that is lost fails an attempt, and not the process", async 
   // Each attempt resumes from the heartbeat.
   await node.prints(/listening after [1-9].*listening after [1-9]/s);
 });
+
+test("account: concurrent bookings are exact across continuations and a kill", async () => {
+  const first = start("account");
+  await vi.waitUntil(() => first.lines("transferred").length >= 150, EVENTUALLY);
+  await first.kill();
+  const second = start("account");
+  expect(await second.exited, second.output).toBe(0);
+  expect(second.lines("refused")).toEqual(["refused: the balance is 1000"]);
+  expect(second.lines("balance")).toEqual([expect.stringMatching(/^balance 1000 in run [34]$/)]);
+  // Only the transfer in flight may be repeated.
+  expect([301, 302]).toContain([first, second].flatMap((one) => one.lines("transferred")).length);
+});

@@ -19,6 +19,8 @@ beforeAll(async () => {
   project = await Project.install(
     "@aws-sdk/client-s3@3.1193.0",
     "@aws-sdk/lib-storage@3.1193.0",
+    "@langchain/core@1.5.1",
+    "@langchain/langgraph@1.7.5",
     "@nestjs/common@12.6.3",
     "@nestjs/core@12.6.3",
     "@nestjs/platform-express@12.6.3",
@@ -27,6 +29,7 @@ beforeAll(async () => {
     "reflect-metadata@0.2.2",
     "rxjs@7.8.2",
     "tsx@4.23.15",
+    "zod@4.6.7",
   );
   await project.write({ "package.json": '{ "private": true, "type": "module" }' });
   for (const name of await readdir(RECIPES)) {
@@ -141,4 +144,24 @@ test("NestJS: providers see the tenant of their run, also after a kill", async (
     .toEqual(tenants.map((tenant) => `mail from ${tenant}: invoice 7 is paid`));
   await service.kill("SIGTERM");
   expect(service.output).not.toMatch(/error/i);
+});
+
+test("LangGraph: the graph waits for a person across a kill, and repeats no model call", async () => {
+  const draft = "draft(tea, history(tea), prices(tea))";
+  const first = start("langgraph");
+  await first.prints(/please review: .*\n/);
+  await first.kill();
+  expect(first.lines("model").toSorted()).toEqual([
+    "model: draft",
+    "model: history",
+    "model: prices",
+  ]);
+  expect(first.lines("please")).toEqual([`please review: ${draft}`]);
+
+  const second = start("langgraph", ["approved"]);
+  await second.prints(/ is approved\n/);
+  expect(await second.exited).toBe(0);
+  expect(second.lines("draft")).toEqual([`${draft} is approved`]);
+  expect(second.lines("model")).toEqual([]);
+  expect(second.output).not.toMatch(/determinis/i);
 });
