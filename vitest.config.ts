@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type Plugin } from "vitest/config";
 
 // A file's suffix decides its suite. Each suite includes the one before it.
 const isSlow = process.env["RAFTWORK_SLOW"] === "1";
@@ -7,7 +7,8 @@ const isFull = process.env["RAFTWORK_FULL"] === "1";
 const suffix = `@(test${isSlow ? "|slow" : ""}${isFull ? "|full" : ""}).ts`;
 
 /** The slow and full files of these folders run on virtual time. The others use real time. */
-const VIRTUAL = "test/{cluster,graph,machine,replica,scenarios,simulation,workflow}/**";
+const VIRTUAL =
+  "test/{cluster,graph,machine,replica,scenarios,schedules,simulation,testing,workflow}/**";
 /** These files replace the error handlers or modules of their process, or measure its memory. */
 const ISOLATED = `test/**/*.isolated.${suffix}`;
 
@@ -24,10 +25,23 @@ const projects = [
     name: "real",
     include: [`test/**/*.${suffix}`],
     exclude: ["**/*.test.ts", VIRTUAL, ISOLATED],
+    // Saves a thread for each of many processes. Tests that are about the thread choose it.
+    env: { RAFTWORK_RAFT_HOST: "inline" },
   },
 ];
 
+/** Lets a node that runs from the sources start the thread of its Raft host. */
+const threadFromSources: Plugin = {
+  name: "thread-from-sources",
+  transform(code, id) {
+    if (!id.includes("/src/runtime/thread/")) return null;
+    const entry = new URL("./test/support/thread-entry.mjs", import.meta.url);
+    return { code: code.replace('"./entry.js"', JSON.stringify(entry)), map: null };
+  },
+};
+
 export default defineConfig({
+  plugins: [threadFromSources],
   resolve: {
     alias: {
       // The longer name first: an alias replaces the beginning of a name.
@@ -41,8 +55,6 @@ export default defineConfig({
     },
   },
   test: {
-    // The file of the Raft host's thread is found in the built package only; tests of the thread run that, in processes of their own.
-    env: { RAFTWORK_RAFT_HOST: "inline" },
     pool: "forks",
     maxWorkers: 2,
     // Timeouts only catch a test that hangs; a busy machine must not reach them.

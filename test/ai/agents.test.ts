@@ -9,7 +9,7 @@ import { durable, type ToolStep } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { errorOf } from "../scenarios/modes.ts";
+import { collect, errorOf } from "../support/promises.ts";
 import {
   calls,
   lastResults,
@@ -73,9 +73,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     const model = mock(() => says("tea for two"));
     const text = await run(async (ctx) => {
       const answer = streamText({ model: durable(ctx).model(model), prompt: "?" });
-      const seen: string[] = [];
-      for await (const delta of answer.textStream) seen.push(delta);
-      return seen;
+      return collect(answer.textStream);
     });
     expect(text).toEqual(["tea for two"]);
     expect(model.doStreamCalls).toHaveLength(1);
@@ -203,8 +201,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     const error = await errorOf(run.waitForCompletion());
     expect(error.message).toContain("status 401");
     expect(model.doGenerateCalls).toHaveLength(1);
-    const events: unknown[] = [];
-    for await (const event of run.history()) events.push(event);
+    const events = await collect(run.history());
     expect(JSON.stringify(events)).not.toContain("conversation");
     expect(JSON.stringify(events)).toContain("401");
   });

@@ -4,7 +4,7 @@ import { type Approval, durable, type OpenApproval } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { errorOf } from "../scenarios/modes.ts";
+import { errorOf } from "../support/promises.ts";
 import { calls, lastResults, MODES, rounds, SDKS, type Sdk, says } from "./support/sdks.ts";
 
 describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {

@@ -1,16 +1,16 @@
 /** Goal: an agent in a cluster calls its model once for each round, whichever node leads. Method: the modes of the scenarios. */
 import { defineWorkflow } from "raftwork";
 import { durable } from "raftwork/ai";
-import { describe, expect } from "vitest";
+import { expect } from "vitest";
 import { z } from "zod";
-import { attempts, MODES, openIn, scenario } from "../scenarios/modes.ts";
+import { attempts, describeModes, MODES, openIn } from "../scenarios/modes.ts";
 import { calls, rounds, SDKS, type Sdk, says } from "./support/sdks.ts";
 
 const ROUNDS = 20;
 const { ai, mock } = SDKS[0] as Sdk;
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "an agent with twenty tool rounds requests each model response once", async () => {
+describeModes(MODES, (mode, test) => {
+  test("an agent with twenty tool rounds requests each model response once", async () => {
     const count = ai.tool({ inputSchema: z.object({}), execute: () => 1 });
     const model = mock((call) => (rounds(call) < ROUNDS ? [calls("count", {})] : says("done")));
     const workflow = defineWorkflow({ name: "counting", version: 1 }, async (ctx) => {

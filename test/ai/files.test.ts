@@ -5,7 +5,7 @@ import { defineWorkflow, type WorkflowContext } from "raftwork";
 import { type Download, durable, type ModelOptions, type SaveFile, uiResponse } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { errorOf } from "../scenarios/modes.ts";
+import { errorOf } from "../support/promises.ts";
 import {
   type Content,
   DRAW,

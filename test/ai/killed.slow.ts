@@ -2,36 +2,24 @@
  * Goal: an agent resumes after its process is killed, and repeats no completed call. Method: processes of the built package
  * (agent-process.mjs) get SIGKILL during a model call, during a tool call, and while an approval is pending.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const SCRIPT = fileURLToPath(new URL("./support/agent-process.mjs", import.meta.url));
 
 /** Returns the output of a process up to `place`, where it is killed; "result" is the end of the run. */
 async function life(dataDir: string, place: string): Promise<string[]> {
-  const child = spawn(process.execPath, [SCRIPT, dataDir, place], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const closed = once(child, "close");
-  const said: string[] = [];
-  for await (const line of createInterface(child.stdout)) {
-    said.push(line);
-    if (line.startsWith(place)) child.kill("SIGKILL");
-  }
-  await closed;
-  return said;
+  const child = new Child([SCRIPT, dataDir, place]);
+  await child.until(() => child.lines().find((line) => line.startsWith(place)));
+  await child.kill();
+  return child.lines();
 }
 
 test("after SIGKILL during a model call, a tool call and a pending approval, only unfinished calls are repeated", async () => {
-  const parent = await mkdtemp(join(tmpdir(), "raftwork-agent-"));
-  onTestFinished(() => rm(parent, { recursive: true, force: true }));
-  const dataDir = join(parent, "data");
+  const dataDir = join(temporaryDirectory(), "data");
 
   expect(await life(dataDir, "model")).toEqual(["model 0"]);
   const [paidAgain, search, ...others] = await life(dataDir, "search");

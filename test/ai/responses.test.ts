@@ -7,7 +7,7 @@ import { defineWorkflow } from "raftwork";
 import { durable, type ModelOptions } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { errorOf } from "../scenarios/modes.ts";
+import { errorOf } from "../support/promises.ts";
 import { type Content, DRAW, draws, SDKS, says, USAGE } from "./support/sdks.ts";
 
 const STOP = { unified: "stop", raw: "stop" };

@@ -8,6 +8,7 @@ import { durable, uiResponse } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { collect } from "../support/promises.ts";
 import { type Content, calls, DRAW, draws, file, SDKS, type Sdk, says } from "./support/sdks.ts";
 
 interface Conversation {
@@ -120,8 +121,7 @@ async function read({ ai }: Sdk, response: Response) {
   const stream = (await transport.reconnectToStream({
     chatId: "chat",
   })) as ReadableStream<UIMessageChunk>;
-  const chunks: UIMessageChunk[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
+  const chunks = await collect(stream);
   let message: UIMessage | undefined;
   const replay = ai.simulateReadableStream({
     chunks,

@@ -1,7 +1,6 @@
 // Goal: command-line arguments are parsed as intended, or refused with their flag and value. Method: the commands' own functions; fetch is
 // mocked, so no request leaves the test.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -11,6 +10,7 @@ import { list, queryOf } from "../../src/cli/list.ts";
 import { limitQueue, pauseQueue } from "../../src/cli/queue.ts";
 import { run } from "../../src/cli/run.ts";
 import { createToken } from "../../src/cli/token.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const url = "http://a.test";
 const asked: string[] = [];
@@ -94,9 +94,8 @@ test("a queue may have any name", async () => {
 });
 
 test("a file with a token may be in UTF-16, as PowerShell writes it", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-token-"));
+  const directory = temporaryDirectory();
   const tokenFile = join(directory, "token");
   writeFileSync(tokenFile, "\ufeffrw_abc\r\n", "utf16le");
   await expect(ApiClient.open({ url, tokenFile })).resolves.toBeInstanceOf(ApiClient);
-  rmSync(directory, { recursive: true });
 });

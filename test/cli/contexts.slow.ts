@@ -1,11 +1,11 @@
 // Goal: a command finds its server by context name or by its node's data directory, and opens its page. Method: as in reads.slow.ts; the
 // browser is a script.
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { replay, Shell } from "./support/transcripts.ts";
 
 const hello = defineWorkflow({ name: "hello", version: 1 }, async () => "hello");
@@ -16,14 +16,13 @@ let directory: string;
 let dataDir: string;
 let runtime: WorkflowRuntime;
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), "raftwork-contexts-"));
+  directory = temporaryDirectory();
   dataDir = join(directory, "data");
   runtime = await WorkflowRuntime.open({ dataDir, workflows: [hello], logLevel: "silent" });
   await runtime.runWorkflow(hello, undefined, { workflowId: "hello-1" });
 });
 afterEach(async () => {
   await runtime.close();
-  rmSync(directory, { recursive: true });
 });
 
 test("commands of contexts.txt", async () => {

@@ -1,16 +1,15 @@
 // Goal: commands remove members and transfer leadership, and report the result. Method: three real nodes, one with a server; the
 // transcript members.txt, which UPDATE=1 regenerates.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { silentLogger } from "../../src/util/logger.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { replay, Shell } from "./support/transcripts.ts";
 
 test("commands of members.txt", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-members-"));
+  const directory = temporaryDirectory();
   const open = (nodeId: string, others: readonly string[]): Promise<WorkflowRuntime> =>
     WorkflowRuntime.open({
       nodeId,
@@ -31,7 +30,6 @@ test("commands of members.txt", async () => {
   onTestFinished(async () => {
     shell.close();
     for (const node of nodes) await node.close();
-    rmSync(directory, { recursive: true, force: true });
   });
   const { expected, actual } = await replay("members", shell);
   expect(actual).toBe(expected);

@@ -2,11 +2,8 @@
  * Goal: the command line, the server, the dashboard and the example work on a log in PostgreSQL, and never print its password. Method: real
  * processes, a real database and a real browser.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { serve } from "raftwork/server";
@@ -17,7 +14,8 @@ import { root } from "../examples/programs.ts";
 import { openBrowser, openPage } from "../page/browser.ts";
 import { built } from "../processes/started-node.ts";
 import { got } from "../server/support/served.ts";
-import { temporaryDirectory } from "../storage/support.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { PostgresServer, query } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
@@ -37,20 +35,17 @@ beforeAll(async () => {
 afterAll(() => server[Symbol.asyncDispose]());
 
 function launch(args: readonly string[], env: Environment) {
-  const child = spawn(process.execPath, args, { cwd: root, env });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  let printed = "";
-  child.stdout.on("data", (data: Buffer) => void (printed += data.toString()));
-  const ended = Promise.all([once(child, "close"), text(child.stderr)]).then(([[code], errors]) => {
-    expect(errors + printed).not.toContain(PASSWORD);
-    return { code: code as number | null, output: errors + printed };
+  const child = new Child(args, { cwd: root, env });
+  const ended = child.ended.then(({ code, stdout, stderr }) => {
+    expect(stderr + stdout).not.toContain(PASSWORD);
+    return { code, output: stderr + stdout };
   });
-  return { child, ended, printed: () => printed };
+  return { child, ended };
 }
 
 function raftwork(args: readonly string[], env: Environment = {}, input = ""): Promise<Ended> {
   const { child, ended } = launch([built.command, ...args], env);
-  child.stdin.on("error", () => {}).end(input);
+  child.process.stdin.on("error", () => {}).end(input);
   return ended;
 }
 
@@ -61,13 +56,10 @@ function endedWith(code: number, output: string): Ended {
 /** Starts a node with `raftwork start`, and returns the address of its server. */
 async function start(env: Environment): Promise<{ url: string; stop(): Promise<void> }> {
   const own = { RAFTWORK_SERVER_HOST: "127.0.0.1", RAFTWORK_SERVER_PORT: "0" };
-  const { child, ended, printed } = launch([built.command, "start", MODULE], { ...env, ...own });
-  const url = await Promise.race([
-    vi.waitUntil(() => /(http:\S+)\n/.exec(printed())?.[1], EVENTUALLY),
-    ended.then(({ output }) => Promise.reject(new Error(output))),
-  ]);
+  const { child, ended } = launch([built.command, "start", MODULE], { ...env, ...own });
+  const url = await child.until(() => /(http:\S+)\n/.exec(child.text.stdout)?.[1]);
   const stop = async (): Promise<void> => {
-    child.kill("SIGTERM");
+    child.process.kill("SIGTERM");
     expect(await ended).toMatchObject({ code: 0 });
   };
   return { url, stop };

@@ -1,14 +1,12 @@
 // Goal: a replay reports what changed code would do with each run in flight, and reports nothing for unchanged code. Method: a real node
 // with one waiting run of each case, read through its server, then from its stopped directory. The command itself is in replay.slow.ts.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, type WorkflowContext, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { type ReplayResult, replayAll } from "../../src/cli/replay.ts";
 import { type SourceFlags, sourceRuns } from "../../src/cli/replay-sources.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 type Body = (ctx: WorkflowContext) => Promise<unknown>;
@@ -121,7 +119,7 @@ const busy = defineWorkflow({ name: "busy", version: 1, runTimeout: "9d" }, asyn
 });
 const paused = defineWorkflow({ name: "paused", version: 1 }, async (ctx) => waits(ctx));
 
-const dataDir = mkdtempSync(join(tmpdir(), "raftwork-replay-"));
+const dataDir = suiteDirectory();
 type Results = Map<string, ReplayResult>;
 const found = {} as Record<"node" | "stopped", Record<"before" | "after", Results>>;
 let stepCallsOfNode = 0;
@@ -171,9 +169,6 @@ beforeAll(async () => {
   await runtime.close();
   const flags = { dataDir };
   found.stopped = { before: await results("before", flags), after: await results("after", flags) };
-});
-afterAll(() => {
-  rmSync(dataDir, { recursive: true, force: true });
 });
 
 function verdict(result: ReplayResult | undefined): string | undefined {

@@ -1,11 +1,11 @@
 // Goal: a command reports which address it tried, and where that address came from. Method: fetch is mocked, so no request leaves the
 // test.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ApiClient, runPath } from "../../src/cli/api-client.ts";
 import { serverAddresses } from "../../src/cli/server-address.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 afterEach(() => {
   vi.unstubAllGlobals();
@@ -30,10 +30,7 @@ test.each([
 describe("without the flag and the variable", () => {
   let directory = "";
   beforeEach(() => {
-    directory = mkdtempSync(join(tmpdir(), "raftwork-address-"));
-  });
-  afterEach(() => {
-    rmSync(directory, { recursive: true });
+    directory = temporaryDirectory();
   });
 
   test.each([

@@ -1,16 +1,16 @@
 // Goal: commands work with a server that requires authentication. Method: a token created by the command itself.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
 import { openServed } from "../server/support/served.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { Shell } from "./support/transcripts.ts";
 
 const hello = defineWorkflow({ name: "hello", version: 1 }, async () => "hello");
 
 test("a token of role read can list runs but not end them", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-tokens-"));
+  const directory = temporaryDirectory();
   const tokensFile = join(directory, "tokens.yaml");
   writeFileSync(tokensFile, "[]");
   await using served = await openServed([hello], { auth: { tokensFile } });
@@ -32,5 +32,4 @@ test("a token of role read can list runs but not end them", async () => {
   const refused = await shell.run("raftwork terminate hello-1", variable);
   expect(refused).toBe("Expected role operate, found read (ERR_ROLE_TOO_LOW)\n[exit code 5]\n");
   shell.close();
-  rmSync(directory, { recursive: true });
 });

@@ -9,8 +9,8 @@ import type { WorkflowClient } from "../../src/api/client.ts";
 import type { RunStart } from "../../src/model/command.ts";
 import { parseRecording } from "../../src/model/recorded-history.ts";
 import { openServed, type Served } from "../server/support/served.ts";
+import { errorOf } from "../support/promises.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
-import { errorOf } from "./support/errors.ts";
 
 class CardDeclined extends Error {
   override name = "Declined";

@@ -7,7 +7,7 @@ import { Sender } from "../../src/client/sender.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { secureIds } from "../../src/util/ids.ts";
 import { openServed } from "../server/support/served.ts";
-import { errorOf } from "./support/errors.ts";
+import { errorOf } from "../support/promises.ts";
 
 type Answer = (url: URL, init: RequestInit) => Promise<Response>;
 

@@ -9,6 +9,7 @@ import { scheduleRunId } from "../../src/schedules/schedule.ts";
 import type { CausesAnswer } from "../../src/server/answers.ts";
 import { ROUTES } from "../../src/server/routes.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
+import { collect } from "../support/promises.ts";
 
 const open = defineWorkflow(
   {
@@ -120,9 +121,7 @@ async function replaceRun(workflowId: string): Promise<void> {
   });
 }
 const all = async <T>(items: AsyncIterable<T>): Promise<T[]> => {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
+  return collect(items);
 };
 const promiseOf = (id: string): Promise<string> => node.getRun(open, id).query("promise");
 const isPaused = async (id: string): Promise<boolean> =>

@@ -2,28 +2,18 @@
 // test/scenarios/graphs.test.ts). Method: three whole nodes on virtual time; invalid options are tested on a node opened through the
 // public API.
 import { getEventListeners } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { queryObjects } from "node:v8";
 import { defineGraph, defineWorkflow, WorkflowRuntime } from "raftwork";
-import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Health } from "../../src/server/health.ts";
 import { ServedNode } from "../../src/server/served-node.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { NODES, newCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 /** Starts all nodes at once, in random order, and waits until each knows that all of them vote. */
 async function startAll(at: NodeCluster, dice: SeededRandom): Promise<void> {
@@ -38,7 +28,7 @@ async function started(
   options: Partial<NodeClusterOptions>,
 ): Promise<[NodeCluster, SeededRandom]> {
   const dice = new SeededRandom(seed);
-  cluster = new NodeCluster({ nodes: NODES, seed, ...options });
+  const cluster = newCluster({ seed, ...options });
   await startAll(cluster, dice);
   return [cluster, dice];
 }
@@ -83,8 +73,7 @@ test.each<[string, object, string]>([
   ["a policy that is none", { listen, cluster: { policy: "closed" } }, "cluster.policy"],
   ["an option that is none", { listen, tls: missing }, "tls"],
 ])("F17: %s is an error, and the directory is unchanged", async (_what, options, field) => {
-  const dataDir = await mkdtemp(join(tmpdir(), "raftwork-f17-"));
-  onTestFinished(() => rm(dataDir, { recursive: true, force: true }));
+  const dataDir = temporaryDirectory();
   const opening = WorkflowRuntime.open({ nodeId: "a", dataDir, logger: silentLogger, ...options });
   await expect(opening).rejects.toMatchObject({
     code: "ERR_INVALID_ARGUMENT",

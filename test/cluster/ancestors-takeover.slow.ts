@@ -1,30 +1,13 @@
 // Goal: guarantees that the ancestor of this project broke (R12 to R20 of its list). Method: three whole nodes on virtual time, each with
 // its own definitions; side effects of steps are counted externally.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowFailedError } from "../../src/errors/index.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { EachNodeCluster, type EachNodeOptions, NODES, Seen } from "./each-node.ts";
+import { EachNodeCluster, formCluster, Seen } from "./each-node.ts";
+import { NODES, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
-
-let cluster: EachNodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
-async function form(options: EachNodeOptions): Promise<EachNodeCluster> {
-  cluster = await EachNodeCluster.formed(options);
-  return cluster;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    cluster?.scheduler.setTimeout(resolve, ms);
-  });
-}
 
 /** What a wait for a run's end on a node comes to, as text. */
 async function endingOf(at: EachNodeCluster, nodeId: string, workflowId: string): Promise<string> {
@@ -41,7 +24,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R12: five leaders die in turn, all runs finish, and no side effect happens more often than allowed", async () => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
-    const at = await form({ seed, onStep: outside.started, workflowsOf: () => [walk] });
+    const at = await formCluster({ seed, onStep: outside.started, workflowsOf: () => [walk] });
     const dice = new SeededRandom(seed);
     const ids = Array.from({ length: 8 }, (_, run) => `w${run}`);
     const starts = ids.map((workflowId, run) => {
@@ -76,7 +59,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   test("R13: an unreachable member, dead or unresponsive, neither slows nor stops the other nodes", async () => {
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: () => [
         defineWorkflow({ name: "count", version: 1 }, async (ctx, steps: number) => {
@@ -116,7 +99,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 
   test("R14: a follower that lags when a run ends also finishes the run and frees its memory", async () => {
     const seen = new Seen();
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: (nodeId) => [
         defineWorkflow({ name: "values", version: 1 }, async (ctx, count: number) => {
@@ -150,7 +133,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   test("R15: a caller that waits for a run gets its outcome, however the wait races with the end of the run", async () => {
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: () => [
         defineWorkflow({ name: "quick", version: 1 }, async (ctx) => ctx.step("one", () => "done")),
@@ -177,7 +160,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   test("R16: finished runs are removed from every node and from snapshots", async () => {
-    const at = await form({
+    const at = await formCluster({
       seed,
       trailingEntries: 5,
       timing: { tickMs: 100 },
@@ -217,7 +200,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   test("R17: runs whose ids resemble each other's storage keys do not interfere", async () => {
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: () => [
         defineWorkflow({ name: "a:b", version: 1 }, async (ctx, text: string) => {
@@ -263,7 +246,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R18: any thrown or unstorable value fails its run with its own error, on every node", async () => {
     const once = { retry: { maximumAttempts: 1 } };
     const kinds = ["throws", "text", "nothing", "step", "handler", "result", "stepResult"] as const;
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: () => [
         defineWorkflow({ name: "bad", version: 1 }, async (ctx, kind: string): Promise<unknown> => {
@@ -319,7 +302,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 
   test("R19: a checkpoint takes as long as replication to a majority, and does not wait for the next tick", async () => {
     const tickMs = 100;
-    const at = await form({
+    const at = await formCluster({
       seed,
       timing: { tickMs },
       workflowsOf: () => [
@@ -345,7 +328,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
         await ctx.waitForSignal("go");
         return first + (await ctx.step("second", () => 1));
       });
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: (nodeId) => [
         defineWorkflow(

@@ -1,29 +1,12 @@
 // Goal: guarantees that the ancestor of this project broke (R1 to R11 of its list). Method: three whole nodes on virtual time, each with
 // its own definitions, so that the values that a function receives on each node are compared, not only results.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow, type WorkflowDefinition } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { EachNodeCluster, type EachNodeOptions, NODES, Seen } from "./each-node.ts";
+import { EachNodeCluster, formCluster, Seen } from "./each-node.ts";
+import { NODES, pause } from "./open.ts";
 import { historiesOf } from "./outside.ts";
 import { seeds } from "./seeds.ts";
-
-let cluster: EachNodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
-async function form(options: EachNodeOptions): Promise<EachNodeCluster> {
-  cluster = await EachNodeCluster.formed(options);
-  return cluster;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    cluster?.scheduler.setTimeout(resolve, ms);
-  });
-}
 
 /** Waits until every node's function was given as much, and compares what. */
 async function allSaw(
@@ -60,7 +43,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R1: the side effect of a computed variable happens once across three nodes, and not again on a restarted node", async () => {
     const effects: string[] = [];
     const seen = new Seen();
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: (nodeId) => [
         defineWorkflow(
@@ -100,7 +83,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 
   test("R2: the function on every node receives each value once, in the same order", async () => {
     const seen = new Seen();
-    const at = await form({ seed, workflowsOf: (nodeId) => [counting(nodeId, seen)] });
+    const at = await formCluster({ seed, workflowsOf: (nodeId) => [counting(nodeId, seen)] });
     for (const nodeId of NODES) {
       const run = await at.wait(
         at.node(nodeId).startWorkflow("counting", 5, { workflowId: nodeId }),
@@ -112,7 +95,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   test("R3: a subscriber on any node receives every event of a run, however the node was stopped meanwhile", async () => {
-    const at = await form({ seed, workflowsOf: (nodeId) => [counting(nodeId, new Seen())] });
+    const at = await formCluster({ seed, workflowsOf: (nodeId) => [counting(nodeId, new Seen())] });
     const dice = new SeededRandom(seed);
     const run = await at.wait(
       at.node(at.follower).startWorkflow("counting", 60, { workflowId: "c" }),
@@ -144,7 +127,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R4: a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot", async () => {
     for (const trailingEntries of [100_000, 5]) {
       const called = new Map<string, Set<string>>(NODES.map((nodeId) => [nodeId, new Set()]));
-      const at = await form({
+      const at = await formCluster({
         seed,
         trailingEntries,
         workflowsOf: (nodeId) => [
@@ -170,12 +153,11 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       await at.until(() => NODES.every((nodeId) => called.get(nodeId)?.size === ids.length));
       await at.close();
     }
-    cluster = null;
   });
 
   test("R5: the leader consumes its own values as followers do: each once, none skipped, with many in flight", async () => {
     const seen = new Seen();
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: (nodeId) => [
         defineWorkflow({ name: "burst", version: 1 }, async (ctx) => {
@@ -208,7 +190,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R6: concurrent branches receive their own values, even if their names are equal", async () => {
     const dice = new SeededRandom(seed);
     const seen = new Seen();
-    const at = await form({
+    const at = await formCluster({
       seed,
       workflowsOf: (nodeId) => [
         defineWorkflow({ name: "branches", version: 1 }, async (ctx, items: number[]) => {
@@ -246,7 +228,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   test("R7: time, random numbers and ids are the same on every node; values that differ are detected and reported", async () => {
     const seen = new Seen();
     const mismatches: string[] = [];
-    const at = await form({
+    const at = await formCluster({
       seed,
       onOpening: (nodeId, events) => {
         events.on("determinismMismatch", ({ key, path }) => {
@@ -304,7 +286,11 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
           }
           return ctx.waitForSignal<string>("end");
         });
-      const at = await form({ seed, trailingEntries, workflowsOf: (nodeId) => [defined(nodeId)] });
+      const at = await formCluster({
+        seed,
+        trailingEntries,
+        workflowsOf: (nodeId) => [defined(nodeId)],
+      });
       const run = await at.wait(
         at.node(at.follower).startWorkflow("long", undefined, { workflowId: "l" }),
       );
@@ -329,13 +315,12 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       expect(effects).toHaveLength(30);
       await at.close();
     }
-    cluster = null;
   });
 
   test("R9: a node that joins after the log was trimmed gets the whole state, executes the active runs and takes them over", async () => {
     const effects: string[] = [];
     const seen = new Seen();
-    const at = await form({
+    const at = await formCluster({
       seed,
       trailingEntries: 5,
       workflowsOf: (nodeId) => [
@@ -391,7 +376,7 @@ describe("leader changes", () => {
       const applied = new Set<string>();
       const again: string[] = [];
       let onEnd: (() => void) | null = null;
-      const at = await form({
+      const at = await formCluster({
         seed,
         onOpening: (_nodeId, events) => {
           events.on("checkpointSet", ({ workflowId, key }) => {
@@ -452,7 +437,7 @@ describe("leader changes", () => {
     "R11: of racing starts on all nodes one wins; of racing ends one wins, the same on every node (SEED=%d)",
     async (seed) => {
       const dice = new SeededRandom(seed);
-      const at = await form({
+      const at = await formCluster({
         seed,
         workflowsOf: () => [
           defineWorkflow({ name: "race", version: 1 }, async (ctx) => {
@@ -518,7 +503,7 @@ describe("leader changes", () => {
     "R11: a partitioned leader commits neither its own value nor a second end of the run (SEED=%d)",
     async (seed) => {
       const finish = new Map<string, () => void>();
-      const at = await form({
+      const at = await formCluster({
         seed,
         workflowsOf: (nodeId) => [
           defineWorkflow(

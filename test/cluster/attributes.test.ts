@@ -1,28 +1,21 @@
 // Goal: a node of version 0.1.0 receives no attribute commands that it does not know, and deferred work completes after its upgrade.
 // Method: two nodes, of which one reports that version.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
-import { NodeCluster } from "../support/cluster.ts";
+import { openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
 const V010 = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
 const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx) => {
   await ctx.setAttributes({ stage: "packed", customer: null });
 });
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 describe.each(seeds(1))("attributes with a member of version 0.1.0 (SEED=%d)", (seed) => {
   test("initial attributes are visible but not searchable, and changes wait for the upgrade", async () => {
     const workflows = [parcel];
     const nodes = ["n1", "n2"];
-    const at = await NodeCluster.open({ nodes, seed, workflows, commandLevels: V010 });
-    cluster = at;
+    const at = await openCluster({ nodes, seed, workflows, commandLevels: V010 });
     await at.stop("n1");
     await at.wait(at.start("n1", { workflows }));
     await at.leadBy("n1");

@@ -1,19 +1,13 @@
 // Goal: nodes that discover each other while they start bootstrap one cluster, whichever nodes each sees first. Method: whole nodes on
 // virtual time; each discovers the others one by one, in a seeded random order and timing.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { BootstrapVote, VOTE_MS } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { slowTest, some } from "../support/suite.ts";
-
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
+import { newCluster } from "./open.ts";
 
 function addressOf(nodeId: string): string {
   return `${nodeId}:${7000 + Number(nodeId.slice(1))}`;
@@ -49,8 +43,7 @@ test.each(
   ),
 )("three nodes that discover each other in any order form one cluster (SEED=%d)", async (seed) => {
   const nodes = ["n1", "n2", "n3"];
-  const at = new NodeCluster({ nodes, seed });
-  cluster = at;
+  const at = newCluster({ nodes, seed });
   const dice = new SeededRandom(seed);
   at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
   const pauseMs = (): number => dice.next() * 800;
@@ -75,8 +68,7 @@ test.each(
 });
 
 slowTest("two of three expected nodes do not bootstrap until the third arrives", async () => {
-  const at = new NodeCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
-  cluster = at;
+  const at = newCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
   for (const id of ["n1", "n2"]) begin(at, id, ["n1", "n2", "n3"], () => 10);
   await at.advance(60_000);
   expect([at.clusterId("n1"), at.clusterId("n2")]).toEqual(["", ""]);

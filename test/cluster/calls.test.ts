@@ -1,6 +1,6 @@
 // Goal: a call may enter at any node, and takes effect once however often the leader changes meanwhile. Method: whole nodes on virtual
 // time; calls are made on followers while leaders die, close, are cut off or are overloaded.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
   NoQuorumError,
@@ -11,9 +11,7 @@ import {
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
+import { type ClusterOptions, NODES, openCluster } from "./open.ts";
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
   const seen: number[] = [];
@@ -21,17 +19,11 @@ const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count:
   return seen;
 });
 
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
 async function open(
   seed: number,
-  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
+  options: Partial<ClusterOptions> = {},
 ): Promise<{ at: NodeCluster; leader: string; followers: string[] }> {
-  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [gather], ...options });
-  const at = cluster;
+  const at = await openCluster({ seed, workflows: [gather], ...options });
   const leader = await at.waitForLeader();
   await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));
   return { at, leader, followers: NODES.filter((id) => id !== leader) };

@@ -4,8 +4,7 @@
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
-
-export const NODES: readonly string[] = ["n1", "n2", "n3"];
+import { closeAfterTest, NODES } from "./open.ts";
 
 /** Values that functions were given, by node and run, in order. */
 export class Seen {
@@ -38,20 +37,9 @@ export interface EachNodeOptions extends Omit<NodeClusterOptions, "nodes" | "wor
 export class EachNodeCluster extends NodeCluster {
   readonly #workflowsOf: (nodeId: string) => readonly AnyWorkflow[];
 
-  private constructor({ workflowsOf, nodes = NODES, ...options }: EachNodeOptions) {
+  constructor({ workflowsOf, nodes = NODES, ...options }: EachNodeOptions) {
     super({ ...options, nodes });
     this.#workflowsOf = workflowsOf;
-  }
-
-  /** Opens all nodes and waits until they vote and one leads. */
-  static async formed(options: EachNodeOptions): Promise<EachNodeCluster> {
-    const cluster = new EachNodeCluster(options);
-    const nodes = options.nodes ?? NODES;
-    await cluster.wait(Promise.all(nodes.map((nodeId) => cluster.begin(nodeId))));
-    await cluster.until(() => nodes.every((id) => cluster.voters(id).length === nodes.length));
-    await cluster.waitForLeader();
-    await cluster.until(() => nodes.every((id) => cluster.core(id).group.leaderReplicaId !== 0));
-    return cluster;
   }
 
   /** Starts a node with its own definitions. */
@@ -65,4 +53,15 @@ export class EachNodeCluster extends NodeCluster {
   get follower(): string {
     return this.living.find((nodeId) => nodeId !== this.leader) ?? "";
   }
+}
+
+/** Opens all nodes for the running test, and waits until they vote and know their leader. */
+export async function formCluster(options: EachNodeOptions): Promise<EachNodeCluster> {
+  const cluster = closeAfterTest(new EachNodeCluster(options));
+  const nodes = options.nodes ?? NODES;
+  await cluster.wait(Promise.all(nodes.map((nodeId) => cluster.begin(nodeId))));
+  await cluster.until(() => nodes.every((id) => cluster.voters(id).length === nodes.length));
+  await cluster.waitForLeader();
+  await cluster.until(() => nodes.every((id) => cluster.core(id).group.leaderReplicaId !== 0));
+  return cluster;
 }

@@ -1,23 +1,17 @@
 // Goal: after a broken stream, voters campaign one after the other and do not split the vote. Method: whole nodes on virtual time; the
 // leader dies repeatedly.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Failover } from "../../src/cluster/failover.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 const KILLS = 5;
 /** One redial, two round trips, and three disk writes. */
 const REPLACED_WITHIN_MS = 50;
-
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 const signalled = defineWorkflow({ name: "signalled", version: 1 }, async (ctx) =>
   ctx.waitForSignal("never"),
@@ -31,8 +25,7 @@ function othersThan(at: NodeCluster, leader: string): string[] {
 }
 
 test.each(seeds(1, 20))("the first live voter leads in the next term (SEED=%d)", async (seed) => {
-  cluster = await NodeCluster.open({ nodes: NODES, seed });
-  const at = cluster;
+  const at = await openCluster({ nodes: NODES, seed });
   for (let kill = 0; kill < KILLS; kill += 1) {
     const leader = await at.waitForLeader();
     await at.converge();
@@ -52,8 +45,7 @@ test.each(seeds(1, 20))("the first live voter leads in the next term (SEED=%d)",
 test.each(seeds(1, 20))(
   "if the first voter is missing entries, the next one leads (SEED=%d)",
   async (seed) => {
-    cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [signalled] });
-    const at = cluster;
+    const at = await openCluster({ nodes: NODES, seed, workflows: [signalled] });
     const leader = await at.waitForLeader();
     await at.converge();
     const [first = "", second = ""] = othersThan(at, leader);

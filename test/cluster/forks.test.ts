@@ -1,5 +1,5 @@
 /** Goal: no member is sent a fork, or a part of one, that it does not know. Method: three nodes on virtual time, some of which have only the command levels of an older version. */
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { originalOf } from "../../src/api/history-view.ts";
 import { defineQueue } from "../../src/api/queue.ts";
@@ -11,6 +11,7 @@ import {
   FIRST_COMMAND_LEVEL,
 } from "../../src/model/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { openCluster } from "./open.ts";
 
 const OLD: CommandLevels = {
   known: FIRST_COMMAND_LEVEL,
@@ -22,17 +23,10 @@ const fails = defineWorkflow({ name: "fails", version: 1 }, async () => {
   throw new RangeError("no comma");
 });
 
-let cluster: NodeCluster | null = null;
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
 test("a fork is refused on every node while one of them is of version 0.1.0", async () => {
   const options = { workflows: [fails] };
   const nodes = ["n1", "n2", "n3"];
-  const at = await NodeCluster.open({ nodes, seed: 1, ...options, commandLevels: OLD });
-  cluster = at;
+  const at = await openCluster({ nodes, seed: 1, ...options, commandLevels: OLD });
   const run = await at.wait(at.node("n1").startWorkflow(fails, undefined, { workflowId: "a" }));
   await expect(at.wait(run.waitForCompletion())).rejects.toThrow("no comma");
   await at.stop("n3");
@@ -75,8 +69,7 @@ async function upgrade(at: NodeCluster, nodeId: string, workflows: Workflows): P
 /** n1 and n2 are of this version, n3 is of level 2. */
 async function halfUpgraded(workflows: Workflows, leader: string): Promise<NodeCluster> {
   const nodes = ["n1", "n2", "n3"];
-  const at = await NodeCluster.open({ nodes, seed: 1, workflows, commandLevels: LEVEL_2 });
-  cluster = at;
+  const at = await openCluster({ nodes, seed: 1, workflows, commandLevels: LEVEL_2 });
   for (const nodeId of ["n1", "n2"]) await upgrade(at, nodeId, workflows);
   await at.leadBy(leader);
   return at;

@@ -1,6 +1,6 @@
 // Goal: a node leaves without losing work: its steps end, another node leads, it is removed from the configuration, and its directory is
 // refused from then on. A node that cannot leave is unchanged. Method: whole nodes on virtual time that leave from every role.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
   InvalidArgumentError,
@@ -11,15 +11,8 @@ import {
 } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
+import { type ClusterOptions, NODES, openWithLeader } from "./open.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 const counts = defineWorkflow({ name: "counts", version: 1 }, async (ctx, to: number) => {
   let sum = 0;
@@ -30,13 +23,8 @@ const counts = defineWorkflow({ name: "counts", version: 1 }, async (ctx, to: nu
   return sum;
 });
 
-async function open(
-  seed: number,
-  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
-): Promise<NodeCluster> {
-  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [counts], ...options });
-  await cluster.waitForLeader();
-  return cluster;
+async function open(seed: number, options: Partial<ClusterOptions> = {}): Promise<NodeCluster> {
+  return openWithLeader({ seed, workflows: [counts], ...options });
 }
 
 async function followerOf(at: NodeCluster): Promise<string> {

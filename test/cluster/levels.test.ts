@@ -1,7 +1,7 @@
 // Goal: nodes of different versions work together: no command is proposed that some member does not know, and no node is admitted that
 // does not know the commands in use. Method: nodes pretend to be of another version: one that has all commands but Signal and RunParked,
 // and the next one, which has these too.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { JoinRefusedError, UpgradeInProgressError } from "../../src/errors/index.ts";
 import {
@@ -11,9 +11,9 @@ import {
   FIELD_LEVELS,
 } from "../../src/model/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES, openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const SIGNAL = 9;
 const RUN_PARKED = 19;
 const NEXT = COMMAND_LEVEL + 1;
@@ -28,17 +28,10 @@ const listens = defineWorkflow({ name: "listens", version: 1 }, async (ctx): Pro
   return ctx.waitForSignal("go");
 });
 const OPTIONS = { workflows: [listens], execution: { idleEvictionMs: 2000 } } as const;
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 /** A cluster of nodes of the old version that are upgraded one by one, but for the last. */
 async function halfUpgraded(seed: number): Promise<NodeCluster> {
-  const at = await NodeCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: OLD });
-  cluster = at;
+  const at = await openCluster({ seed, ...OPTIONS, commandLevels: OLD });
   for (const id of ["n1", "n2"]) await upgrade(at, id);
   return at;
 }
@@ -79,8 +72,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
 
   test("with a member of version 0.1.0 runs continue, and are paused once it is upgraded", async () => {
     const first = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
-    const at = await NodeCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: first });
-    cluster = at;
+    const at = await openCluster({ seed, ...OPTIONS, commandLevels: first });
     for (const id of ["n1", "n2"]) {
       await at.stop(id);
       await at.wait(at.start(id, OPTIONS));
@@ -100,8 +92,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
   });
 
   test("a leader reports that it does not support a call from a newer node", async () => {
-    const at = await NodeCluster.open({ nodes: NODES, seed });
-    cluster = at;
+    const at = await openCluster({ seed });
     // Number 99, without content.
     const newer = Uint8Array.of((794 % 128) + 128, Math.floor(794 / 128), 0);
     const leader = await at.waitForLeader();

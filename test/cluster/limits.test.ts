@@ -1,33 +1,25 @@
 // Goal: members may have different limits, permanently or during a rolling change, and no node is blocked by what another may write.
 // Method: whole nodes on virtual time, of which one has larger limits than the others.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { PayloadTooLargeError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
+import { NODES, openCluster } from "./open.ts";
 
 const MEBIBYTE = 1024 * 1024;
-const NODES = ["n1", "n2", "n3"];
 const LARGE = { payloadBytesMax: 16 * MEBIBYTE, frameBytesMax: 17 * MEBIBYTE };
-let cluster: NodeCluster | null = null;
 
 const length = defineWorkflow({ name: "length", version: 1 }, async (ctx, text: string) =>
   ctx.step("count", () => text.length),
 );
 
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
 async function open(large: string): Promise<NodeCluster> {
-  cluster = await NodeCluster.open({
-    nodes: NODES,
+  const at = await openCluster({
     seed: 1,
     workflows: [length],
     limitsOf: (nodeId) => (nodeId === large ? LARGE : {}),
   });
-  const at = cluster;
   expect(await at.waitForLeader()).toBe("n1");
   await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));
   return at;

@@ -1,6 +1,6 @@
 // Goal: the members of a cluster are exactly those that its operators chose. Method: whole nodes on virtual time; nodes join later, are
 // refused, and are removed while they lead, follow or are dead.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   JoinRefusedError,
   MemberNotFoundError,
@@ -8,22 +8,10 @@ import {
 } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
+import { type ClusterOptions, NODES, openWithLeader } from "./open.ts";
 
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
-async function open(
-  seed: number,
-  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
-): Promise<NodeCluster> {
-  cluster = await NodeCluster.open({ nodes: NODES, seed, ...options });
-  await cluster.waitForLeader();
-  return cluster;
+async function open(seed: number, options: Partial<ClusterOptions> = {}): Promise<NodeCluster> {
+  return openWithLeader({ seed, ...options });
 }
 
 /** Waits until the configuration of all live nodes has the given number of voters and no learner. */

@@ -2,10 +2,10 @@
  * Goal: no run with a queue is accepted while some member would start it at once. Method: three nodes, of which the last pretends to be of
  * version 0.1.
  */
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
 import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
-import { NodeCluster } from "../support/cluster.ts";
+import { openCluster } from "./open.ts";
 
 const plain = defineWorkflow({ name: "plain", version: 1 }, async () => "done");
 const queued = defineWorkflow(
@@ -15,17 +15,9 @@ const queued = defineWorkflow(
 const OPTIONS = { workflows: [plain, queued] };
 const OLD = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
 
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
 test("starts with a queue and changes to a queue are refused until the last member is upgraded", async () => {
   const nodes = ["n1", "n2", "n3"];
-  const at = await NodeCluster.open({ nodes, seed: 1, ...OPTIONS, commandLevels: OLD });
-  cluster = at;
+  const at = await openCluster({ nodes, seed: 1, ...OPTIONS, commandLevels: OLD });
   const upgrade = async (nodeId: string): Promise<void> => {
     await at.stop(nodeId);
     await at.wait(at.start(nodeId, OPTIONS));
@@ -64,8 +56,7 @@ test("beside members of level 3, a run signals its child, and keeps its slot in 
   });
   const workflows = [waits, first, second];
   const commandLevels = { ...OLD, known: 3 };
-  const at = await NodeCluster.open({ nodes: ["n1", "n2"], seed: 1, workflows, commandLevels });
-  cluster = at;
+  const at = await openCluster({ nodes: ["n1", "n2"], seed: 1, workflows, commandLevels });
   await at.wait(at.node("n1").getQueue("b").pause());
   expect(await at.wait(at.node("n1").runWorkflow(first))).toBe("sent");
 });

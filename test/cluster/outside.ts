@@ -6,6 +6,7 @@ import type { WorkflowDefinition } from "../../src/api/definition.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { NodeCluster } from "../support/cluster.ts";
+import { collect } from "../support/promises.ts";
 
 /** One call of a step's function. */
 export interface StepStart {
@@ -118,8 +119,7 @@ export async function historiesOf(
   return cluster.wait(
     Promise.all(
       runs.map(async (id) => {
-        const events: unknown[] = [];
-        for await (const event of cluster.node(nodeId).getRun(id).history()) events.push(event);
+        const events = await collect(cluster.node(nodeId).getRun(id).history());
         return JSON.stringify(events);
       }),
     ),

@@ -1,6 +1,6 @@
 // Goal: nodes find each other at any address, and an outsider cannot flood or corrupt their address books. Method: whole nodes on virtual
 // time that move while they are down, and an unknown node on the same network that advertises anything.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   ADVERTISED_AHEAD_MAX_MS,
   ADVERTISED_AT_MAX,
@@ -9,21 +9,8 @@ import {
 } from "../../src/cluster/gossip.ts";
 import { HELLO_ANSWER_CODEC, HELLO_CODEC, METHODS } from "../../src/cluster/messages.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES, newCluster, openCluster, openWithLeader } from "./open.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
-async function open(seed: number): Promise<NodeCluster> {
-  cluster = await NodeCluster.open({ nodes: NODES, seed });
-  await cluster.waitForLeader();
-  return cluster;
-}
 
 function moved(nodeId: string): string {
   return `new-${nodeId}:${8000 + Number(nodeId.slice(1))}`;
@@ -85,7 +72,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
   const IDENTITY = { clusterId: "another", incarnation: 5 };
 
   test("is not mistaken for the member when it sends a request", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     const foreign = at.network.transport({ nodeId: "foreign" });
     foreign.identify(IDENTITY);
     const self = { nodeId: "n2", address: "foreign:1", saidAt: at.scheduler.wallMs() + 1000 };
@@ -98,7 +85,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
   });
 
   test("is not mistaken for the member when it responds at the member's former address", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     await at.stop("n3");
     const foreign = at.network.transport({ nodeId: "n2" });
     foreign.identify(IDENTITY);
@@ -123,7 +110,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
 });
 
 test("a member includes its cluster id whenever it advertises its address", async () => {
-  const at = await open(1);
+  const at = await openWithLeader({ seed: 1 });
   const clusterId = at.clusterId("n1");
   for (const id of ["n2", "n3"]) await at.stop(id);
   const listener = at.network.transport({ nodeId: "listener" });
@@ -144,7 +131,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     ["by its file", true],
     ["not at all without it", false],
   ])("a node finds others %s when they moved before the log recorded it", async (_how, hasFile) => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     for (const id of ["n1", "n2"]) at.kill(id);
     // Each advertises its new address and dies: without a majority, that reaches no log.
     for (const id of ["n1", "n2"]) {
@@ -171,7 +158,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test("the log also records the members' addresses, so a node that was down needs no peers file", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     for (const id of ["n1", "n2"]) {
       await at.stop(id);
       await at.wait(at.start(id, { addressOf: selfMoved(id) }));
@@ -191,7 +178,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test("all nodes move at once, and the new configuration of one is enough", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     await at.advance(1000);
     for (const id of NODES) await at.stop(id);
     const started = NODES.map((id) =>
@@ -218,7 +205,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     ["of a node with a name that is too long", renamed("x".repeat(300))],
     ["too large", () => new Uint8Array(2 * 1024 * 1024).fill(32)],
   ])("a file that is %s is ignored with a warning", async (_name, damaged) => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     await at.stop("n3");
     at.disk("n3").peers = damaged(at.disk("n3").peers ?? new Uint8Array());
     await at.wait(at.start("n3"));
@@ -228,7 +215,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test("a peers file of another cluster is ignored", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     await at.stop("n3");
     const file = {
       version: 1,
@@ -243,7 +230,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test("the peers file is written rarely", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     await at.advance(1000);
     const first = at.disk("n1").peers;
     await at.advance(120_000);
@@ -251,7 +238,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test("an unknown node with an invalid address does no harm", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     for (const address of ["nonsense", ":1", "a:0", "a b:7", `${"x".repeat(300)}:1`, ""]) {
       expect(await says(at, { nodeId: "stranger", address })).not.toContain("stranger");
     }
@@ -269,7 +256,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   ])(
     "an address that an unknown node advertises for a member, at %s, is overridden",
     async (_when, saidAt) => {
-      const at = await open(seed);
+      const at = await openWithLeader({ seed });
       await says(at, { nodeId: "n2", address: "evil:1", saidAt: saidAt(at) });
       // Connected nodes do not ask for each other's addresses.
       await at.stop("n2");
@@ -281,7 +268,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   );
 
   test("any number of unknown nodes is eventually forgotten, but no member is", async () => {
-    const at = await open(seed);
+    const at = await openWithLeader({ seed });
     let known: readonly string[] = [];
     for (let number = 1; number <= 3 * UNKNOWN_NODES_MAX; number += 1) {
       known = await says(at, { nodeId: `stranger-${number}`, address: `far-${number}:1` });
@@ -295,8 +282,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
 });
 
 test("a node with join never bootstraps a cluster, and logs that it is waiting", async () => {
-  cluster = new NodeCluster({ nodes: ["n1", "n2"], seed: 1 });
-  const at = cluster;
+  const at = newCluster({ nodes: ["n1", "n2"], seed: 1 });
   const waiting = at.start("n1", { join: ["n9"] });
   const other = at.start("n2");
   await at.advance(75_000);
@@ -317,8 +303,7 @@ test("a node with join never bootstraps a cluster, and logs that it is waiting",
 
 test("together with join, the peer list defines which nodes the policy admits", async () => {
   const options = { policy: "restricted", initialNodes: ["n1", "n2"] } as const;
-  cluster = new NodeCluster({ nodes: ["n1", "n2"], seed: 2 });
-  const at = cluster;
+  const at = newCluster({ nodes: ["n1", "n2"], seed: 2 });
   const late = at.start("n2", { ...options, join: ["n1"] });
   await at.wait(at.start("n1", { initialNodes: ["n1"] }));
   await at.wait(late);
@@ -372,8 +357,7 @@ function place(
 }
 
 test("a node that joined, moved before it received anything and knows no peer contacts its join addresses", async () => {
-  cluster = await NodeCluster.open({ nodes: NODES, seed: 5 });
-  const at = cluster;
+  const at = await openCluster({ seed: 5 });
   await at.waitForLeader();
   const late = { initialNodes: [], join: ["n2"] };
   await at.wait(at.start("n4", late));

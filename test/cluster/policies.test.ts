@@ -1,16 +1,9 @@
 // Goal: each policy admits and refuses the nodes that the guide describes. Method: whole nodes on virtual time, and four that try to join:
 // one that is new, one that lost its disk, one that was renamed, and one that has a cluster of its own.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
+import { NODES, openCluster } from "./open.ts";
 
 /** The members after a node has tried to join, and whether it was admitted. */
 async function tryToJoin(at: NodeCluster, nodeId: string): Promise<string> {
@@ -32,8 +25,7 @@ test.each([
   "policy $policy: an unknown node $stranger, a node that lost its disk joins",
   async (row) => {
     const { policy } = row;
-    const at = await NodeCluster.open({ nodes: NODES, seed: 5, policy });
-    cluster = at;
+    const at = await openCluster({ seed: 5, policy });
     expect(await tryToJoin(at, "n4")).toBe(row.stranger);
 
     at.kill("n3");
@@ -51,8 +43,7 @@ test.each([
 test.each(["open", "restricted", "strict"] as const)(
   "policy %s: a node of another cluster stays in its own",
   async (policy) => {
-    const at = await NodeCluster.open({ nodes: NODES, seed: 6, policy });
-    cluster = at;
+    const at = await openCluster({ seed: 6, policy });
     await at.wait(at.start("n4", { initialNodes: ["n4"] }));
     const own = at.clusterId("n4");
     at.kill("n4");

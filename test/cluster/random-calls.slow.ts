@@ -4,14 +4,14 @@
  * signals, while nodes die, pause and are cut off, and clocks jump; every call carries a unique token, which is searched for in the
  * histories at the end.
  */
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES, openCluster } from "./open.ts";
 import { endingText, pick, RandomCallers, type Told } from "./random-callers.ts";
 import { seeds } from "./seeds.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const ROUNDS = 6;
 const NOTHING_HAPPENED = [
   "ERR_NO_QUORUM",
@@ -21,7 +21,6 @@ const NOTHING_HAPPENED = [
   "ERR_RUN_ENDED",
 ];
 const NOBODY_KNOWS = ["ERR_OUTCOME_UNKNOWN", "ERR_RUNTIME_CLOSED", "ABORTED"];
-let cluster: NodeCluster | null = null;
 
 /** Ends in one of all ways. */
 const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx, _token: string) => {
@@ -30,11 +29,6 @@ const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx, _token: 
     if (token === undefined || token.endsWith("7")) return seen;
     if (token.endsWith("8")) throw new Error("failed");
   }
-});
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
 });
 
 /** Disturbs one node, and leaves it well. */
@@ -124,8 +118,7 @@ test.each(seeds(3))(
     const dice = new SeededRandom(seed);
     // A node that was down catches up by a snapshot, or by the log.
     const options = dice.below(2) === 0 ? { trailingEntries: 8 } : {};
-    cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [waits], ...options });
-    const at = cluster;
+    const at = await openCluster({ seed, workflows: [waits], ...options });
     await at.waitForLeader();
     if (dice.below(2) === 0)
       at.network.setFaults({ delayMinMs: 0, delayMaxMs: 20, lossRate: 0.001 });

@@ -1,12 +1,12 @@
 // Goal: a schedule is switched to rules 2 when the last member knows them, with what it was waiting for, and keeps time on busy nodes.
 // Method: three nodes on virtual time, of which some publish command level 2.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES, openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const OLD = { ...OWN_COMMAND_LEVELS, known: 2 };
 
 const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
@@ -19,12 +19,6 @@ const hangs = defineWorkflow({ name: "hangs", version: 1 }, async (ctx) => {
   );
 });
 const workflows = [waits, hangs];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 function sleep(at: NodeCluster, ms: number): Promise<void> {
   return at.wait(new Promise<void>((resolve) => at.scheduler.setTimeout(resolve, ms)));
@@ -38,8 +32,7 @@ async function upgrade(at: NodeCluster, nodeId: string): Promise<void> {
 
 describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
   test("the switch waits for the last member, and keeps the open run and the waiting times", async () => {
-    const at = await NodeCluster.open({ nodes: NODES, seed, workflows, commandLevels: OLD });
-    cluster = at;
+    const at = await openCluster({ seed, workflows, commandLevels: OLD });
     const options = { scheduleId: "s", every: "1s", overlap: "bufferAll" } as const;
     await at.wait(at.node("n1").schedule(waits, options));
     for (const nodeId of ["n1", "n2"]) await upgrade(at, nodeId);
@@ -79,8 +72,7 @@ describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
 
   test("a schedule ends a run whose step takes the last capacity", async () => {
     const execution = { stepConcurrency: 1 };
-    const at = await NodeCluster.open({ nodes: ["n1"], seed, workflows, execution });
-    cluster = at;
+    const at = await openCluster({ nodes: ["n1"], seed, workflows, execution });
     const options = { scheduleId: "s", every: "1s", overlap: "terminateOther" } as const;
     const schedule = await at.wait(at.node("n1").schedule(hangs, options));
     await sleep(at, 4000);

@@ -1,6 +1,6 @@
 // Goal: any node can start a run of a version that only other nodes have, as if it were registered locally. Method: whole nodes on virtual
 // time, of which only some have a definition, with a schema that transforms its input.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { signal } from "../../src/api/messages.ts";
@@ -13,14 +13,7 @@ import {
 } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
+import { NODES, openWithWorkflows } from "./open.ts";
 
 /** Text with a whole number becomes that number. */
 const wholeNumber: StandardSchemaV1<string, number> = {
@@ -49,11 +42,7 @@ async function open(
   seed: number,
   workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
 ): Promise<NodeCluster> {
-  const at = new NodeCluster({ nodes: NODES, seed });
-  cluster = at;
-  const started = NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }));
-  await at.wait(Promise.all(started));
-  await at.until(() => NODES.every((id) => at.voters(id).length === NODES.length));
+  const at = await openWithWorkflows(seed, workflows);
   await at.until(() =>
     NODES.every((id) => NODES.every((of) => at.core(id).group.published(of) !== undefined)),
   );

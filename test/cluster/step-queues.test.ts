@@ -1,16 +1,10 @@
 // Goal: a queue limits its steps across the whole cluster, whichever nodes run them. Method: whole nodes on virtual time; each call of a
 // step is recorded.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineQueue, type Queue } from "../../src/api/queue.ts";
 import { checkStepOptions } from "../../src/workflow/execution/step-options.ts";
+import { openSteps } from "./open.ts";
 import { StepsWorld } from "./steps-world.ts";
-
-let world: StepsWorld | null = null;
-
-afterEach(async () => {
-  await world?.cluster.close();
-  world = null;
-});
 
 /** Most calls at the same time, each of `ms`. */
 function most({ calls }: StepsWorld, ms: number): number {
@@ -25,7 +19,7 @@ const provider = defineQueue({ name: "provider", concurrency: 4 });
 test.each(["any", "others"] as const)(
   "a queue's limit on running steps holds across all nodes: %s",
   async (runOn) => {
-    world = await StepsWorld.open();
+    const world = await openSteps();
     const steps = world;
     const input = { count: 20, ms: 20, options: { runOn, queue: provider } };
     const one = await steps.start(input, "one");
@@ -37,7 +31,7 @@ test.each(["any", "others"] as const)(
 );
 
 test("a step needs capacity in each of its queues, and releases it when it fails or its node dies", async () => {
-  world = await StepsWorld.open();
+  const world = await openSteps();
   const steps = world;
   const { cluster } = steps;
   const queue = [provider, defineQueue({ name: "narrow", concurrency: 2 })];

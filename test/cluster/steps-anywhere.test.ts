@@ -2,28 +2,16 @@
  * Goal: a step runs on exactly one node, as its options specify, and behaves there as on the leader. Method: whole nodes over the network
  * in memory; steps report where they run, and every call of a step's function is recorded.
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
 import type { HistoryEvent } from "../../src/api/description.ts";
-import { NODES, StepsWorld } from "./steps-world.ts";
-
-let world: StepsWorld | null = null;
-
-async function open(options?: Parameters<typeof StepsWorld.open>[0]): Promise<StepsWorld> {
-  world = await StepsWorld.open(options);
-  return world;
-}
-
-afterEach(async () => {
-  await world?.cluster.close();
-  world = null;
-});
+import { NODES, openSteps } from "./open.ts";
 
 const OTHERS: StepOptions = { runOn: "others" };
 
 describe("steps of a cluster", () => {
   test("few run on the leader, many on all nodes, each once, with the variables of their function", async () => {
-    const steps = await open({ execution: { stepPlacement: "any" } });
+    const steps = await openSteps({ execution: { stepPlacement: "any" } });
     const { leader } = steps;
     const few = await steps.run({ count: 10, ms: 20, options: { runOn: "any" } }, "few");
     expect(new Set(few.map(({ nodeId }) => nodeId))).toEqual(new Set([leader]));
@@ -36,7 +24,7 @@ describe("steps of a cluster", () => {
   });
 
   test("run where their options specify", async () => {
-    const steps = await open();
+    const steps = await openSteps();
     const { leader, others } = steps;
     const whereFor = async (runOn: StepOptions["runOn"]): Promise<string[]> => {
       const input = { count: 40, ms: 5, options: { runOn } };
@@ -49,7 +37,9 @@ describe("steps of a cluster", () => {
   });
 
   test("a node runs up to stepConcurrency steps at a time", async () => {
-    const steps = await open({ execution: { stepPlacement: "any", stepConcurrency: 3 } });
+    const steps = await openSteps({
+      execution: { stepPlacement: "any", stepConcurrency: 3 },
+    });
     const ended = await steps.run({ count: 30, ms: 50 });
     expect(new Set(ended.map(({ nodeId }) => nodeId))).toEqual(new Set(NODES));
     const begun = steps.calls.map(({ atMs, nodeId }) => ({ from: atMs, to: atMs + 50, nodeId }));
@@ -63,7 +53,7 @@ describe("steps of a cluster", () => {
   });
 
   test("a step for a label that no node has waits, is reported, and runs when such a node arrives", async () => {
-    const steps = await open();
+    const steps = await openSteps();
     const { cluster, others } = steps;
     const [other = ""] = others;
     const { ended } = await steps.start({ count: 1, ms: 1, options: { runOn: { label: "gpu" } } });
@@ -81,7 +71,7 @@ describe("steps of a cluster", () => {
   });
 
   test("a remote step is retried, times out and fails as on the leader", async () => {
-    const steps = await open();
+    const steps = await openSteps();
     const retry = { maximumAttempts: 3, initialInterval: 10 };
     steps.work = ({ attempt }) => {
       if (attempt < 3) throw new RangeError(`no ${attempt}`);
@@ -108,7 +98,7 @@ describe("steps of a cluster", () => {
   });
 
   test("a cancelled run aborts them where they run, with the reason", async () => {
-    const steps = await open();
+    const steps = await openSteps();
     const { cluster, leader, others } = steps;
     const { ended } = await steps.start({ count: 4, ms: 60_000, options: OTHERS });
     await cluster.advance(100);
@@ -122,7 +112,7 @@ describe("steps of a cluster", () => {
   test.each<StepOptions>([{ runOn: "leader" }, OTHERS])(
     "the history records when each attempt started: %j",
     async (options) => {
-      const steps = await open();
+      const steps = await openSteps();
       const { cluster, leader } = steps;
       steps.work = ({ attempt }) => {
         if (attempt === 1) throw new Error("once");

@@ -3,7 +3,7 @@ import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 
-export const NODES: readonly string[] = ["n1", "n2", "n3"];
+const NODES = ["n1", "n2", "n3"];
 
 /** Input of a run: how many steps it runs concurrently. */
 export interface Many {

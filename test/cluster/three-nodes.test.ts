@@ -1,13 +1,12 @@
 // Goal: three whole nodes form one cluster that survives failures. Method: real runtimes on virtual time, over the in-memory network, with
 // disks that lose unsynced writes; side effects of steps are counted externally.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
+import { NODES, openCluster } from "./open.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const effects = new Map<string, number>();
-let cluster: NodeCluster | null = null;
 
 const steps = defineWorkflow({ name: "steps", version: 1 }, async (ctx, count: number) => {
   let sum = 0;
@@ -23,26 +22,18 @@ const steps = defineWorkflow({ name: "steps", version: 1 }, async (ctx, count: n
 
 async function open(seed: number): Promise<NodeCluster> {
   effects.clear();
-  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [steps] });
-  return cluster;
+  return openCluster({ seed, workflows: [steps] });
 }
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 describe.each(some([1, 2, 3], 1))("three nodes (SEED=%d)", (seed) => {
   test("form one cluster, each a voter, with one leader that all know", async () => {
-    const { events, ...nodes } = await open(seed);
-    expect(nodes).toBeDefined();
-    const world = cluster as NodeCluster;
+    const world = await open(seed);
     for (const id of NODES) expect(world.members(id).toSorted()).toEqual(NODES);
     const leader = await world.waitForLeader();
     await world.until(() => NODES.every((id) => world.core(id).group.leaderReplicaId !== 0));
     expect(NODES.filter((id) => world.core(id).group.leads)).toEqual([leader]);
     expect(
-      events.filter((event) => event.startsWith("n1:") && event.endsWith("joined")),
+      world.events.filter((event) => event.startsWith("n1:") && event.endsWith("joined")),
     ).toHaveLength(3);
   });
 

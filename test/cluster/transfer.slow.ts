@@ -1,29 +1,24 @@
 // Goal: a transfer requested on any node moves leadership to its target, and costs no step an attempt. Method: three nodes on virtual
 // time.
-import { afterEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { MemberNotFoundError, TransferRefusedError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { openCluster, pause } from "./open.ts";
 
 const nodes = ["amber", "birch", "cedar"];
-let cluster: NodeCluster | null = null;
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 async function open(): Promise<NodeCluster> {
   let calls = 0;
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) => {
-    const work = (): Promise<number> =>
-      new Promise((resolve) => {
-        calls += 1;
-        cluster?.scheduler.setTimeout(() => resolve(calls), 500);
-      });
+    const work = async (): Promise<number> => {
+      calls += 1;
+      await pause(500);
+      return calls;
+    };
     return ctx.step("work", work, { runOn: "leader" });
   });
-  cluster = await NodeCluster.open({ nodes, seed: 5, workflows: [slow] });
-  return cluster;
+  return openCluster({ nodes, seed: 5, workflows: [slow] });
 }
 
 test("the target becomes leader, whichever node gets the request", async () => {

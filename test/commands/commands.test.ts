@@ -1,10 +1,12 @@
 // Goal: a command reaches every node in order, and each reports its result. Method: a test runtime, and three complete nodes on virtual
 // time, one of which crashes.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { CommandNotHandledError, CommandTimeoutError } from "../../src/errors/index.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
+import { openCluster } from "../cluster/open.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { deferred } from "../support/promises.ts";
 
 /** No handler here does real I/O, so one that waits need not be given real time. */
 const NO_GRACE = { stepGrace: 0 };
@@ -65,10 +67,7 @@ describe("a single node", () => {
   test("a handler that ignores its timeout delays the next command, which does not overtake it", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const done: string[] = [];
-    let end = (): void => {};
-    const atWork = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: atWork, resolve: end } = deferred();
     runtime.registerCommandHandler<string>("set", async (price) => {
       if (price === "old") await atWork;
       done.push(price);
@@ -145,16 +144,10 @@ describe("a single node", () => {
 
 describe("three nodes", () => {
   const nodes = ["amber", "birch", "cedar"];
-  let cluster: NodeCluster | null = null;
-  afterEach(async () => {
-    await cluster?.close();
-    cluster = null;
-  });
 
   /** The commands that each node has run. */
   async function open(): Promise<{ at: NodeCluster; seen: Map<string, unknown[]> }> {
-    const at = await NodeCluster.open({ nodes, seed: 7 });
-    cluster = at;
+    const at = await openCluster({ nodes, seed: 7 });
     const seen = new Map<string, unknown[]>(nodes.map((nodeId) => [nodeId, []]));
     for (const nodeId of nodes) register(at, nodeId, seen);
     return { at, seen };
@@ -178,8 +171,7 @@ describe("three nodes", () => {
         runOn: { label: "node:cedar" },
       }),
     );
-    const at = await NodeCluster.open({ nodes, seed: 7, workflows: [relay] });
-    cluster = at;
+    const at = await openCluster({ nodes, seed: 7, workflows: [relay] });
     for (const nodeId of nodes) {
       at.node(nodeId).registerCommandHandler("who", (_params, { senderNodeId }) => senderNodeId);
     }

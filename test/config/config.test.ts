@@ -1,22 +1,18 @@
 // Goal: files give the same options however editors save them, and parse errors name their line. Method: one set of options, written in
 // many ways to a temporary directory.
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { serveOptionsOf } from "../../src/cli/server-options.ts";
 import { loadConfig, readConfig, type ServerConfig } from "../../src/config/index.ts";
 import { flagOf, OPTION_KINDS, variableOf } from "../../src/config/option-kinds.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 let directory = "";
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-config-"));
-});
-
-afterEach(async () => {
-  await rm(directory, { recursive: true });
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
 
 const WANTED = {

@@ -6,7 +6,7 @@ import { inspect } from "node:util";
 import { expect, test, vi } from "vitest";
 import { type ConfigSources, readConfig } from "../../src/config/index.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
-import { temporaryDirectory } from "../storage/support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 vi.mock("../../src/postgres/open.ts", () => ({
   openNode: (_node: unknown, settings: unknown) => settings,

@@ -1,9 +1,7 @@
 // Goal: a node that is killed at any moment loses nothing that it acknowledged and repeats nothing that was committed. Method: see
 // crash.ts; `npm run crash` kills it many more times. It runs the built package.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { testSeed } from "../support/suite.ts";
 import { runCrashes } from "./crash.ts";
 
@@ -14,8 +12,7 @@ const TEST_MS = KILLS * 8000 + 60_000;
 test.each([testSeed()])(
   `a process killed ${KILLS} times loses nothing and repeats nothing (SEED=%d)`,
   async (seed) => {
-    const directory = mkdtempSync(join(tmpdir(), "raftwork-crash-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const directory = temporaryDirectory();
     const report = await runCrashes({ kills: KILLS, seed, directory });
     expect(report.violations).toEqual([]);
     expect(report.kills).toBe(KILLS);

@@ -1,9 +1,8 @@
 // Goal: a long-running node's heap, handles and directory do not grow. Method: see endurance.ts; this test runs it for half a minute with
 // wide margins, and `npm run endurance` for an hour. It runs the built package.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { runEndurance } from "./endurance.ts";
 import { SHORT_MARGINS } from "./judge.ts";
 
@@ -15,8 +14,7 @@ const TEST_MS = 180_000;
 test(
   "a node under load for 20 seconds does not grow, and keeps its runs",
   async () => {
-    const directory = mkdtempSync(join(tmpdir(), "raftwork-endurance-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const directory = temporaryDirectory();
     const report = await runEndurance({
       dataDir: join(directory, "node"),
       durationMs: DURATION_MS,

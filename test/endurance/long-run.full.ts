@@ -1,11 +1,10 @@
 // Goal: a run that never ends needs no more memory and disk after 100,000 iterations than after 20,000 (scenario 107). Method: a process
 // of the built package, which continues its run as new every 500 iterations and retains ended runs for a second.
 import { execFile } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const PACKAGE = new URL("../../lib/index.js", import.meta.url).href;
 const MEBIBYTE = 2 ** 20;
@@ -41,24 +40,20 @@ const PROGRAM = (dataDir: string): string => `
   await runtime.close();`;
 
 test("a run of 100,000 iterations ends with the right count, using the memory and disk space that it used after 20,000", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-long-life-"));
-  try {
-    const args = ["--expose-gc", "--input-type=module", "--eval", PROGRAM(join(directory, "data"))];
-    const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
-    const { stdout } = await promisify(execFile)(process.execPath, args, { env });
-    process.stdout.write(stdout);
-    const lines = stdout
-      .trim()
-      .split("\n")
-      .map((line) => JSON.parse(line) as unknown);
-    expect(lines.pop()).toEqual({ result: 100_000 });
-    const [early, ...later] = lines as Standing[];
-    expect(later).toHaveLength(4);
-    for (const { heapBytes, diskBytes } of later) {
-      expect(heapBytes).toBeLessThan((early?.heapBytes ?? 0) + 10 * MEBIBYTE);
-      expect(diskBytes).toBeLessThan((early?.diskBytes ?? 0) + 64 * MEBIBYTE);
-    }
-  } finally {
-    await rm(directory, { recursive: true, force: true });
+  const directory = temporaryDirectory();
+  const args = ["--expose-gc", "--input-type=module", "--eval", PROGRAM(join(directory, "data"))];
+  const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
+  const { stdout } = await promisify(execFile)(process.execPath, args, { env });
+  process.stdout.write(stdout);
+  const lines = stdout
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as unknown);
+  expect(lines.pop()).toEqual({ result: 100_000 });
+  const [early, ...later] = lines as Standing[];
+  expect(later).toHaveLength(4);
+  for (const { heapBytes, diskBytes } of later) {
+    expect(heapBytes).toBeLessThan((early?.heapBytes ?? 0) + 10 * MEBIBYTE);
+    expect(diskBytes).toBeLessThan((early?.diskBytes ?? 0) + 64 * MEBIBYTE);
   }
 }, 900_000);

@@ -4,13 +4,12 @@
  */
 import { execFile, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { WorkflowRuntime } from "raftwork";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { root } from "./programs.ts";
 
@@ -31,8 +30,7 @@ test("certificates created as in the guide admit nodes; a wrong address in one i
     process.stdout.write("this machine has no openssl: the guide's commands are not tested\n");
     return;
   }
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-certificates-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const directory = temporaryDirectory();
   const make = (command: string): Promise<unknown> =>
     promisify(execFile)("sh", ["-ec", command], { cwd: directory });
   const [authority, node] = commands();

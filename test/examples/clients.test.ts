@@ -2,11 +2,8 @@
  * Goal: a step can return the responses of well-known service clients unchanged, and they mean the same after a restart. Method: a
  * shop on a real data directory; its runtime is closed in the middle of each order, and another one finishes the order.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { type AnyWorkflow, defineWorkflow, matchesError, WorkflowRuntime } from "raftwork";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import {
   AuthenticationError,
   CardError,
@@ -17,15 +14,12 @@ import {
   PaymentsError,
 } from "../../examples/clients.ts";
 import { silentLogger as logger } from "../../src/util/logger.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-libraries-"));
-});
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
 /** Starts a workflow, closes its runtime while it waits for the signal "on", and finishes the run in another runtime. */

@@ -4,8 +4,7 @@
  */
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdtemp, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { format } from "node:util";
 import * as raftwork from "raftwork";
@@ -15,9 +14,10 @@ import * as postgres from "raftwork/postgres";
 import * as server from "raftwork/server";
 import * as testing from "raftwork/testing";
 import ts from "typescript";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { checkOptions, type RuntimeOptions } from "../../src/runtime/options.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { slowTest } from "../support/suite.ts";
 import * as granted from "./assumed-services.ts";
 import { examplesOf, type Program, programsIn, programsOf, root } from "./programs.ts";
@@ -44,15 +44,7 @@ const examples = sources.flatMap(examplesOf);
 const AsyncFunction = (async () => {}).constructor as new (
   ...code: string[]
 ) => (...given: unknown[]) => Promise<unknown>;
-let directory = "";
-
-beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-documents-"));
-});
-
-afterAll(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
+const directory = suiteDirectory();
 
 /** Returns the compiler's diagnostics, each with its line in the document. */
 async function problems(all: readonly Program[]): Promise<string[]> {

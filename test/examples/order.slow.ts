@@ -2,67 +2,31 @@
  * Goal: the first example keeps its promises with real processes: after SIGKILL and a restart it resumes from its last checkpoints,
  * charges no customer twice, and prints the same receipts on every later start.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 let directory = "";
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-order-"));
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
 
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
-
-function start(environment: Record<string, string> = {}): ChildProcess {
-  return spawn(process.execPath, ["--import", "tsx", "examples/01-order.ts"], {
-    cwd: root,
-    env: {
-      ...process.env,
-      ORDER_EXAMPLE_DIR: directory,
-      ...environment,
-    },
-    stdio: ["ignore", "pipe", "pipe"],
-  });
+function start(environment: Record<string, string> = {}): Child {
+  const env = { ...process.env, ORDER_EXAMPLE_DIR: directory, ...environment };
+  return new Child(["--import", "tsx", "examples/01-order.ts"], { cwd: root, env });
 }
 
-interface Ended {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
-  readonly output: string;
-  readonly errors: string;
+function receiptsOf(stdout: string): string[] {
+  return stdout.split("\n").filter((line) => /^10\d\d /.test(line));
 }
 
-/** Waits for the process to exit. `onOutput` receives all output so far whenever there is more. */
-function ended(child: ChildProcess, onOutput: (output: string) => void = () => {}): Promise<Ended> {
-  let output = "";
-  let errors = "";
-  child.stdout?.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-    onOutput(output.slice(0, output.lastIndexOf("\n") + 1));
-  });
-  child.stderr?.on("data", (chunk: Buffer) => {
-    errors += chunk.toString();
-  });
-  return new Promise((resolve) => {
-    child.on("close", (code, signal) => {
-      resolve({ code, signal, output, errors });
-    });
-  });
-}
-
-function receiptsOf(output: string): string[] {
-  return output.split("\n").filter((line) => /^10\d\d /.test(line));
-}
-
-function checkpointsOf(output: string): string[] {
-  return output.split("\n").filter((line) => line.startsWith("  order-"));
+function checkpointsOf(stdout: string): string[] {
+  return stdout.split("\n").filter((line) => line.startsWith("  order-"));
 }
 
 async function chargedOrders(): Promise<string[]> {
@@ -75,11 +39,11 @@ const CHECKPOINTS = 20 * 7 - 1;
 const orderIds = Array.from({ length: 20 }, (_, at) => `${1001 + at}`);
 
 test("the example ends with a receipt for each order", async () => {
-  const { code, output, errors } = await ended(start());
-  expect({ code, errors }).toEqual({ code: 0, errors: "" });
-  expect(receiptsOf(output).map((line) => line.slice(0, 4))).toEqual(orderIds);
+  const { code, stdout, stderr } = await start().ended;
+  expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
+  expect(receiptsOf(stdout).map((line) => line.slice(0, 4))).toEqual(orderIds);
   expect(await chargedOrders()).toEqual(orderIds);
-  const statuses = receiptsOf(output).map((line) =>
+  const statuses = receiptsOf(stdout).map((line) =>
     line.replace(/^.*(parcel\S*|none) +/, "").trim(),
   );
   expect(statuses.filter((status) => status === "shipped")).toHaveLength(17);
@@ -92,28 +56,31 @@ test("after each of three kills it resumes, charges no customer twice, and print
   for (const more of [25, 22, 23]) {
     const child = start({ SLOW: "0.2" });
     const before = new Set(committed);
-    const killed = await ended(child, (output) => {
+    const reported = (): number => {
       // A restarted process may report checkpoints again that its predecessor had reported but not yet applied on disk.
-      for (const checkpoint of checkpointsOf(output)) committed.add(checkpoint);
-      if (committed.size >= before.size + more) child.kill("SIGKILL");
-    });
+      for (const checkpoint of checkpointsOf(child.lines().join("\n"))) committed.add(checkpoint);
+      return committed.size - before.size;
+    };
+    await child.until(() => reported() >= more);
+    const killed = await child.kill();
+    reported();
     expect(killed.signal).toBe("SIGKILL");
-    expect(receiptsOf(killed.output)).toEqual([]);
-    expect(killed.errors).toBe("");
+    expect(receiptsOf(killed.stdout)).toEqual([]);
+    expect(killed.stderr).toBe("");
   }
 
-  const last = await ended(start());
-  expect({ code: last.code, errors: last.errors }).toEqual({ code: 0, errors: "" });
-  expect(last.output).toContain("0 orders started, 20 found");
-  expect(receiptsOf(last.output).map((line) => line.slice(0, 4))).toEqual(orderIds);
+  const last = await start().ended;
+  expect({ code: last.code, stderr: last.stderr }).toEqual({ code: 0, stderr: "" });
+  expect(last.stdout).toContain("0 orders started, 20 found");
+  expect(receiptsOf(last.stdout).map((line) => line.slice(0, 4))).toEqual(orderIds);
   expect(await chargedOrders()).toEqual(orderIds);
   // Committed steps are not repeated; only checkpoints that were not yet applied on disk are reported again.
-  const again = checkpointsOf(last.output);
+  const again = checkpointsOf(last.stdout);
   expect(new Set([...committed, ...again]).size).toBe(CHECKPOINTS);
   expect(again.length).toBeLessThan(CHECKPOINTS);
 
-  const more = await ended(start());
+  const more = await start().ended;
   expect(more.code).toBe(0);
-  expect(checkpointsOf(more.output)).toEqual([]);
-  expect(receiptsOf(more.output)).toEqual(receiptsOf(last.output));
+  expect(checkpointsOf(more.stdout)).toEqual([]);
+  expect(receiptsOf(more.stdout)).toEqual(receiptsOf(last.stdout));
 });

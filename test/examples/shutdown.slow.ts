@@ -2,14 +2,13 @@
  * Goal: the guide's shutdown recipes end quietly while streams and long waits are open. Method: each recipe is a process with the built
  * package. Only its port is replaced; lines after it start a run and print the address.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { newToken } from "../../src/server/tokens.ts";
 import { openAll } from "../server/support/open-all.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { root } from "./programs.ts";
 
 const guide = readFileSync(join(root, "docs/guide/in-your-application.md"), "utf8");
@@ -32,28 +31,18 @@ test.each([
   { name: "a web server", at: 1 },
 ])("the recipe with $name exits on SIGTERM, with streams and waits open", async ({ at }) => {
   expect(recipes).toHaveLength(2);
-  const cwd = mkdtempSync(join(tmpdir(), "raftwork-shutdown-"));
+  const cwd = temporaryDirectory();
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(root, join(cwd, "node_modules/raftwork"));
   symlinkSync(join(root, "node_modules/express"), join(cwd, "node_modules/express"));
   const { token, line } = newToken({ name: "ada", role: "admin" });
   writeFileSync(join(cwd, "tokens.yaml"), line);
   writeFileSync(join(cwd, "main.mjs"), `${recipes[at]?.replace(/7480|8080/, "0")}${AFTER}`);
-  const child = spawn(process.execPath, ["main.mjs"], { cwd, env: {} });
-  const [errors, exit] = [child.stderr.toArray(), once(child, "exit")];
-  onTestFinished(async () => {
-    child.kill("SIGKILL");
-    await exit;
-    rmSync(cwd, { recursive: true });
-  });
-  const [url] = await Promise.race([once(child.stdout, "data"), exit]);
-  const { ends } = await openAll(String(url).trim(), { authorization: `Bearer ${token}` });
-  child.kill("SIGTERM");
-  expect(await exit).toEqual([0, null]);
+  const child = new Child(["main.mjs"], { cwd, env: {} });
+  const { ends } = await openAll(await child.line(), { authorization: `Bearer ${token}` });
+  expect(await child.kill("SIGTERM")).toMatchObject({ code: 0, signal: null });
   expect((await ends).slice(0, 5)).toEqual([503, 503, 503, "cut", "cut"]);
   // Only the logger writes, and it reports no error.
-  const lines = Buffer.concat(await errors)
-    .toString()
-    .split("\n");
+  const lines = child.text.stderr.split("\n");
   expect(lines.filter((text) => !/^(\{"level":[1-4]0,|$)/.test(text))).toEqual([]);
 });

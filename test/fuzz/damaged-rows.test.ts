@@ -11,6 +11,7 @@ import {
 import { encodeHistoryRecord } from "../../src/model/run-record.ts";
 import { CheckedStore } from "../../src/storage/table/checked-store.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { errorOf } from "../support/promises.ts";
 
 const NOTHING_SENSIBLE = Uint8Array.of(0);
 const ALL = { gte: "g/", lt: "h" };
@@ -54,14 +55,6 @@ function expectDamage(error: unknown, key: string): void {
   const { message, cause } = error as StorageCorruptedError;
   expect(message).toContain(`row ${JSON.stringify(key)}`);
   expect(cause).toBeInstanceOf(MalformedBytesError);
-}
-
-/** What a promise is rejected with. */
-async function errorOf(promise: Promise<unknown>): Promise<unknown> {
-  return promise.then(
-    () => expect.unreachable("it was not rejected"),
-    (error: unknown) => error,
-  );
 }
 
 describe("a state row that cannot be decoded", () => {

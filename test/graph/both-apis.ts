@@ -37,12 +37,3 @@ export function graphOf<State>(
     return runtime.graph.getRun((await runtime.startWorkflow(graph, input)).workflowId);
   };
 }
-
-/** Returns a promise that the test resolves. */
-export function deferred(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}

@@ -1,10 +1,10 @@
 // Goal: individually registered graph nodes run on real nodes, and in a cluster whose members have registered different ones. Method:
 // runtimes on real disks and loopback.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type GraphNodeContext, UnknownGraphNodeError, WorkflowRuntime } from "raftwork";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
+import { deferred } from "../support/promises.ts";
 import { slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
@@ -15,14 +15,13 @@ interface Count {
 let directory = "";
 let runtimes: WorkflowRuntime[] = [];
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-nodes-"));
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
 
 afterEach(async () => {
   await Promise.all(runtimes.map((runtime) => runtime.close({ drain: 0 })));
   runtimes = [];
-  await rm(directory, { recursive: true, force: true });
 });
 
 async function open(nodeId: string, known?: string): Promise<WorkflowRuntime> {
@@ -130,10 +129,7 @@ test("F7: a name that no member has registered is refused at the start, and when
 
 test("F21: a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
   const attempts: number[] = [];
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = deferred();
   const slow = (): {
     name: string;
     execute: (ctx: GraphNodeContext, state: Count) => Promise<object>;

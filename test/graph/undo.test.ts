@@ -10,7 +10,8 @@ import {
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { APIS, deferred, graphOf } from "./both-apis.ts";
+import { deferred } from "../support/promises.ts";
+import { APIS, graphOf } from "./both-apis.ts";
 
 const ONCE = { maximumAttempts: 1 };
 const fraud = { retry: ONCE, run: () => Promise.reject(new Error("stolen card")) };

@@ -1,13 +1,12 @@
 // Goal: a node that waits for canStart, for capacity or for its registration costs nothing and starts when it should, in both graph APIs.
 // Method: small graphs on virtual time; a real runtime for the limit of steps and for close().
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
+import { deferred } from "../support/promises.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { APIS, deferred, graphOf } from "./both-apis.ts";
+import { APIS, graphOf } from "./both-apis.ts";
 
 interface Order {
   readonly isPaid?: boolean;
@@ -21,8 +20,7 @@ const NODES = {
 
 /** Returns a function that opens runtimes on one directory. */
 async function opener(): Promise<() => Promise<WorkflowRuntime>> {
-  const dataDir = await mkdtemp(join(tmpdir(), "raftwork-waiting-"));
-  onTestFinished(() => rm(dataDir, { recursive: true, force: true }));
+  const dataDir = temporaryDirectory();
   return async () => {
     const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "silent", stepConcurrency: 2 });
     onTestFinished(() => runtime.close({ drain: 0 }));

@@ -1,13 +1,14 @@
 // Goal: the list keeps its place, finds, opens and marks the right runs, and the page copes with a slow node, plain http and
 // failed graphs. Method: as page.slow.ts.
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { defineGraph, defineWorkflow, WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
 import { newToken } from "../../src/server/tokens.ts";
+import { suiteDirectory } from "../support/directories.ts";
+import { deferred } from "../support/promises.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { orderOf, place, shopWorkflows } from "./shop.ts";
 
@@ -41,13 +42,12 @@ const scan = defineGraph<object, { split: void; ocr: { page: number } }>({
   },
 });
 
-let dataDir: string;
+const dataDir = suiteDirectory();
 let runtime: WorkflowRuntime;
 let server: RaftworkServer;
 let browser: Browser;
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-list-"));
   browser = await openBrowser();
   const workflows = [...shopWorkflows(PACE_MS), print, scan];
   runtime = await WorkflowRuntime.open({ dataDir, nodeId: "amber", workflows, logLevel: "silent" });
@@ -58,7 +58,6 @@ afterAll(async () => {
   await browser?.close();
   await server?.close();
   await runtime?.close();
-  await rm(dataDir, { recursive: true, force: true });
 });
 
 function row(page: Page, workflowId: string) {
@@ -188,10 +187,7 @@ test("a failed graph shows which execution failed, or its timeline if it cannot 
 test("a slow node causes placeholders, then a notice with its name", async () => {
   await printed("poster", "A6");
   const { page } = await openPage(browser, "about:blank");
-  let release = (): void => {};
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = deferred();
   await page.route(/\/api\/v1\/runs/, async (route) => {
     await released;
     await route.continue();

@@ -1,12 +1,10 @@
 // Goal: the dashboard works with 100,000 runs and with a run of 10,000 events. Method: a real node that has them, and a
 // real browser. Only the rows in view may be drawn.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { openBrowser, openPage } from "./browser.ts";
 
 const RUNS = 100_000;
@@ -22,13 +20,12 @@ const count = defineWorkflow({ name: "count", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("go");
 });
 
-let dataDir: string;
+const dataDir = suiteDirectory();
 let runtime: WorkflowRuntime;
 let server: RaftworkServer;
 let browser: Browser;
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-many-"));
   browser = await openBrowser();
   runtime = await WorkflowRuntime.open({ dataDir, workflows: [note, count], logLevel: "silent" });
   server = await serve(runtime, { port: 0 });
@@ -45,7 +42,6 @@ afterAll(async () => {
   await browser?.close();
   await server?.close();
   await runtime?.close();
-  await rm(dataDir, { recursive: true, force: true });
 });
 
 test(`${RUNS} runs: the list scrolls, and finds any of them`, async () => {

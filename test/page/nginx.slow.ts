@@ -4,9 +4,8 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createConnection } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { defineWorkflow } from "raftwork";
@@ -16,6 +15,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { newToken } from "../../src/server/tokens.ts";
 import { root } from "../examples/programs.ts";
 import { openServed } from "../server/support/served.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { freePort } from "../support/postgres.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { openBrowser, openPage } from "./browser.ts";
@@ -31,7 +31,7 @@ const [, PRINTED = ""] = /^```nginx\n(.*?)^```$/ms.exec(guide) ?? [];
 /** With a path in `proxy_pass`, nginx decodes and normalizes the path of a request. */
 const DEFAULTS = "server { listen 443; location / { proxy_pass http://127.0.0.1:7480/; } }";
 
-const directory = mkdtempSync(join(tmpdir(), "raftwork-nginx-"));
+const directory = suiteDirectory();
 const auth = { tokensFile: join(directory, "tokens.yaml") };
 const { token, line } = newToken({ name: "ada", role: "admin" });
 let browser: Browser;
@@ -42,7 +42,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await browser.close();
-  rmSync(directory, { recursive: true });
 });
 
 /** Starts nginx on `port` for the current test, with `site` in front of the port `upstream`. */

@@ -1,11 +1,9 @@
 // Goal: a person on call sees when runs failed, what became of them, and that the cluster is in
 // trouble. Method: the tasks of tasks.ts, in the busy shop and on three nodes.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, type WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { serve } from "../../src/server/index.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openPage } from "./browser.ts";
 import { type Shop, task, useShop } from "./tasks.ts";
@@ -84,11 +82,10 @@ task(
 
 describe("on three nodes", () => {
   const cluster = {} as Shop;
-  let directory: string;
+  const directory = suiteDirectory();
   let followers: WorkflowRuntime[];
   let nodes: readonly WorkflowRuntime[];
   beforeAll(async () => {
-    directory = await mkdtemp(join(tmpdir(), "raftwork-trouble-"));
     nodes = await openThreeNodes(directory, 5);
     const findLeader = () => nodes.find((one) => one.cluster.info().leaderNodeId === one.nodeId);
     const runtime = await vi.waitUntil(findLeader, EVENTUALLY);
@@ -99,7 +96,6 @@ describe("on three nodes", () => {
   afterAll(async () => {
     await cluster.server?.close();
     await Promise.all(nodes.map((one) => one.close()));
-    await rm(directory, { recursive: true, force: true });
   });
 
   // In the first round the follower stops while the page is open.

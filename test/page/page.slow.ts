@@ -1,9 +1,8 @@
 // Goal: users can find a failing run, see why it fails, and fix it with the dashboard alone. Method: a real node with a shop in which some
 // runs fail, its server, and a real browser that clicks like a user.
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
@@ -11,13 +10,14 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
 import { newToken } from "../../src/server/tokens.ts";
 import { openServed } from "../server/support/served.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { depot, openShop, orderOf, place, shopWorkflows } from "./shop.ts";
 
 const PACE_MS = 60;
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-let dataDir: string;
+const dataDir = suiteDirectory();
 let runtime: WorkflowRuntime;
 let server: RaftworkServer;
 let browser: Browser;
@@ -29,7 +29,6 @@ async function openNode(port: number): Promise<void> {
 }
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-page-"));
   browser = await openBrowser();
   await openNode(0);
   await openShop(runtime, PACE_MS);
@@ -39,7 +38,6 @@ afterAll(async () => {
   await browser?.close();
   await server?.close();
   await runtime?.close();
-  await rm(dataDir, { recursive: true, force: true });
 });
 
 function row(page: Page, workflowId: string) {

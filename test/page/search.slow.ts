@@ -1,9 +1,8 @@
 // Goal: a person on call finds runs by text and by time, and manages queues and schedules; a page of another origin calls the API.
 // Method: the tasks of tasks.ts.
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { defineQueue, defineWorkflow } from "raftwork";
@@ -12,6 +11,7 @@ import type { RunsAnswer } from "../../src/server/answers.ts";
 import { serve } from "../../src/server/index.ts";
 import { newToken } from "../../src/server/tokens.ts";
 import { got } from "../server/support/served.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { fullTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openPage } from "./browser.ts";
@@ -179,10 +179,9 @@ test("a page of an origin in cors calls the API with a token, but not with a coo
   const site = createServer((_request, response) => response.end("A page of another site"));
   await new Promise<void>((resolve) => site.listen(0, "127.0.0.1", resolve));
   const { port } = site.address() as AddressInfo;
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-cors-"));
+  const directory = temporaryDirectory();
   onTestFinished(async () => {
     site.close();
-    await rm(directory, { recursive: true });
   });
   const tokensFile = join(directory, "tokens.yaml");
   const { token, line } = newToken({ name: "ada", role: "operate" });

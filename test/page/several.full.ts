@@ -1,24 +1,22 @@
 // Goal: users can apply an action to many runs at once, and see workflow and cluster statistics. Method: as in page.slow.ts.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { orderOf, place, shopWorkflows } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
 
 const PACE_MS = 20;
 
-let dataDir: string;
+const dataDir = suiteDirectory();
 let runtime: WorkflowRuntime;
 let server: RaftworkServer;
 let browser: Browser;
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-several-"));
   browser = await openBrowser();
   const workflows = shopWorkflows(PACE_MS);
   runtime = await WorkflowRuntime.open({ dataDir, nodeId: "amber", workflows, logLevel: "silent" });
@@ -29,7 +27,6 @@ afterAll(async () => {
   await browser?.close();
   await server?.close();
   await runtime?.close();
-  await rm(dataDir, { recursive: true, force: true });
 });
 
 function row(page: Page, workflowId: string) {

@@ -6,14 +6,13 @@
  * thousand runs.
  */
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Locator, Page } from "playwright-core";
 import { type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { busyShopWorkflows, fillShop } from "./shop.ts";
@@ -38,9 +37,8 @@ export interface Shop {
 /** Opens the busy shop for the tests of one file, with further workflows if they need any. */
 export function useShop(more: RuntimeOptions["workflows"] = []): Shop {
   const shop = {} as Shop;
-  let dataDir: string;
+  const dataDir = suiteDirectory();
   beforeAll(async () => {
-    dataDir = await mkdtemp(join(tmpdir(), "raftwork-tasks-"));
     const workflows = [...busyShopWorkflows(PACE_MS), ...more];
     const options = { dataDir, nodeId: "amber", workflows, logLevel: "silent" } as const;
     shop.runtime = await WorkflowRuntime.open(options);
@@ -52,7 +50,6 @@ export function useShop(more: RuntimeOptions["workflows"] = []): Shop {
     await shop.browser?.close();
     await shop.server?.close();
     await shop.runtime?.close();
-    await rm(dataDir, { recursive: true, force: true });
   });
   return shop;
 }

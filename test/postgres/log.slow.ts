@@ -1,17 +1,17 @@
 // Goal: nodes on one PostgreSQL form a cluster, and faults of the database lose nothing. Method: runtimes in this process, on a real server.
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
+import { suiteDirectory } from "../support/directories.ts";
 import { freePort, PostgresServer, query } from "../support/postgres.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Proxy, startPgBouncer } from "./proxy.ts";
 
-const root = mkdtempSync(join(tmpdir(), "raftwork-"));
+const root = suiteDirectory();
 const opened: WorkflowRuntime[] = [];
 let server: PostgresServer;
 let executions: string[] = [];
@@ -27,7 +27,6 @@ afterEach(async () => {
 });
 afterAll(async () => {
   await server[Symbol.asyncDispose]();
-  rmSync(root, { recursive: true });
 });
 
 /** Runs a step on the node with each label, and returns the sizes of their results. */

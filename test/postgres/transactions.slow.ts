@@ -2,9 +2,8 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -22,6 +21,7 @@ import { TestCluster, TestRuntime } from "raftwork/testing";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import {
   freePort,
   PostgresServer,
@@ -29,6 +29,7 @@ import {
   serverDirectory,
   unprivileged,
 } from "../support/postgres.ts";
+import { deferred } from "../support/promises.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -61,14 +62,8 @@ function openPool(connectionString: string): Pool {
   return opened;
 }
 
-async function directory(): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), "raftwork-transactions-"));
-  onTestFinished(() => rm(path, { recursive: true, force: true }));
-  return path;
-}
-
 async function openRuntime(options: RuntimeOptions = {}): Promise<WorkflowRuntime> {
-  const defaults = { dataDir: await directory(), logger: silentLogger, payloadBytesMax: 10_000 };
+  const defaults = { dataDir: temporaryDirectory(), logger: silentLogger, payloadBytesMax: 10_000 };
   const opened = await WorkflowRuntime.open({ ...defaults, ...options });
   onTestFinished(() => opened.close());
   return opened;
@@ -111,10 +106,7 @@ async function names(): Promise<string[]> {
 }
 
 function latch(): { readonly opened: Promise<void>; readonly open: () => void } {
-  let open = (): void => {};
-  const opened = new Promise<void>((resolve) => {
-    open = resolve;
-  });
+  const { promise: opened, resolve: open } = deferred();
   return { opened, open };
 }
 
@@ -583,7 +575,7 @@ describe("keys", () => {
   });
 
   test("are found by a run that is restored from a backup", async () => {
-    const [file, dataDir] = [join(await directory(), "backup"), await directory()];
+    const [file, dataDir] = [join(temporaryDirectory(), "backup"), temporaryDirectory()];
     const old = await openRuntime({ workflows: [order] });
     const run = await old.startWorkflow(order, true, { workflowId: "w" });
     await old.backup(file);
@@ -670,7 +662,7 @@ const [seed, kills, runs] = [testSeed(), IS_FULL ? 100 : 4, 8];
 
 test(`${kills} processes that are killed leave one row for each step (SEED=${seed})`, async () => {
   const program = fileURLToPath(new URL("killed-transactions.mjs", import.meta.url));
-  const [random, dataDir] = [new SeededRandom(seed), await directory()];
+  const [random, dataDir] = [new SeededRandom(seed), temporaryDirectory()];
   const lines: string[] = [];
   // Every fifth process completes all runs, because a step that is interrupted ten times fails.
   const batches = (kills * 5) / 4;

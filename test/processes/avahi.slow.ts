@@ -1,10 +1,10 @@
 // Goal: other programs understand a node's multicast DNS records. Method: avahi, in a private test network.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { openNetwork } from "../support/namespaces.ts";
 import { built } from "./started-node.ts";
 
@@ -21,7 +21,7 @@ test("avahi-browse lists a node, and a machine with the node's name keeps that n
   const network = hasAvahi ? openNetwork(2) : null;
   if (!hasAvahi) process.stdout.write("this machine has no avahi: it is not asked\n");
   if (network === null) return;
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-avahi-"));
+  const directory = temporaryDirectory();
   const bus = join(directory, "bus");
   const started: ChildProcess[] = [];
   const run = (
@@ -74,6 +74,5 @@ test("avahi-browse lists a node, and a machine with the node's name keeps that n
       if (child.exitCode === null && child.signalCode === null) await once(child, "exit");
     }
     network.close();
-    await rm(directory, { recursive: true, maxRetries: 5 });
   }
 }, 120_000);

@@ -13,7 +13,7 @@ import { fileURLToPath } from "node:url";
 import { WorkflowRuntime } from "raftwork";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterAnswer, RunsAnswer } from "../../src/server/answers.ts";
-import { temporaryDirectory } from "../storage/support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { filesWith, keyFileOf } from "../support/encrypted-files.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";

@@ -2,46 +2,24 @@
  * Goal: nodes work in containers, where each has its own interfaces, names and name server. Method: processes of the built package in
  * network namespaces that the test creates. If the machine cannot create them, the test reports that and checks the rule in isolation.
  */
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { checkCluster } from "../../src/runtime/options/cluster-options.ts";
 import { HostLookups } from "../../src/transport/grpc-resolver.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { openNetwork } from "../support/namespaces.ts";
 
 let directory = "";
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-containers-"));
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
 
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
-
-function start(
-  [command, ...before]: readonly [string, ...string[]],
-  script: string,
-  args: readonly string[],
-): ChildProcess {
-  const path = fileURLToPath(new URL(script, import.meta.url));
-  const all = [...before, process.execPath, path, ...args];
-  const child = spawn(command, all, { stdio: ["pipe", "pipe", "inherit"] });
-  onTestFinished(() => {
-    child.kill("SIGKILL");
-  });
-  return child;
-}
-
-async function firstLine(child: ChildProcess): Promise<unknown> {
-  if (child.stdout === null) throw new Error("nothing can be heard");
-  for await (const line of createInterface({ input: child.stdout })) return JSON.parse(line);
-  throw new Error("the process has said nothing");
+function start(within: readonly string[], script: string, args: readonly string[]): Child {
+  return new Child([fileURLToPath(new URL(script, import.meta.url)), ...args], { within });
 }
 
 test("nodes that listen on all interfaces find each other at their listed addresses", async () => {
@@ -65,14 +43,13 @@ test("nodes that listen on all interfaces find each other at their listed addres
     return start(within, "./all-interfaces.mjs", args);
   });
   for (const child of children) {
-    const [seen, result] = (await firstLine(child)) as [typeof nodes, string];
+    const [seen, result] = JSON.parse(await child.line()) as [typeof nodes, string];
     expect(seen.toSorted((one, other) => (one.nodeId < other.nodeId ? -1 : 1))).toEqual(nodes);
     expect(result).toBe("hello");
   }
   for (const child of children) {
-    child.stdin?.end();
-    if (child.exitCode === null) await once(child, "exit");
-    expect(child.exitCode).toBe(0);
+    child.process.stdin.end();
+    expect((await child.ended).code).toBe(0);
   }
 });
 
@@ -100,5 +77,5 @@ test("an unresponsive name server does not block the program's own lookups", asy
   if (host === undefined) throw new Error("a network has hosts");
   const within = [...host.within, "unshare", "--mount", "sh", "-c", bind, names] as const;
   const child = start(within, "./unresponsive-dns.mjs", [join(directory, "data")]);
-  expect(await firstLine(child)).toEqual({ answered: 8, isAsked: true });
+  expect(JSON.parse(await child.line())).toEqual({ answered: 8, isAsked: true });
 });

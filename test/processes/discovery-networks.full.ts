@@ -5,7 +5,8 @@ import { copyFile, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { buildRelease, scratchDirectory } from "../released/releases.ts";
+import { buildRelease } from "../released/releases.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { openNetwork, type TestNetwork } from "../support/namespaces.ts";
 import { HANG_MS } from "../support/waiting.ts";
 import { built, type Installed, StartedNodes } from "./started-node.ts";
@@ -58,7 +59,7 @@ async function raftwork(at: number, ...words: string[]): Promise<string> {
 }
 
 async function released(): Promise<Installed> {
-  const [release, project] = await Promise.all([buildRelease("39a055e"), scratchDirectory()]);
+  const [release, project] = [await buildRelease("39a055e"), temporaryDirectory()];
   await mkdir(join(project, "node_modules"));
   await symlink(release, join(project, "node_modules/raftwork"));
   await copyFile(built.module, join(project, "workflows.mjs"));

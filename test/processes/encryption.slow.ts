@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { temporaryDirectory } from "../storage/support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import {
   databaseFilesOfKey,
   filesWith,

@@ -2,15 +2,12 @@
  * Goal: a process with cluster nodes ends as requested, whatever its peers do. Method: real processes and real connections, which fail at
  * first or keep opening streams.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
 import { type ClientHttp2Session, connect } from "node:http2";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text as textOf } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { IS_FULL } from "../support/suite.ts";
 
 /** Processes for each way to end. The end must fall into the read of a new stream, which only some of them hit. */
@@ -20,18 +17,8 @@ const STREAMS_AT_ONCE = 8;
 
 test("a process exits by itself once its nodes are closed", async () => {
   const script = fileURLToPath(new URL("./ending-child.ts", import.meta.url));
-  const child = spawn(process.execPath, ["--import", "tsx", script], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  let said = "";
-  child.stdout.on("data", (text) => {
-    said += String(text);
-  });
-  onTestFinished(() => {
-    child.kill("SIGKILL");
-  });
-  const [code] = await once(child, "exit");
-  expect({ code, said }).toEqual({ code: 0, said: "closed after 7\n" });
+  const { code, stdout, stderr } = await new Child(["--import", "tsx", script]).ended;
+  expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: "closed after 7\n" });
 }, 60_000);
 
 /** Opens a stream whose headers and data arrive together, and another whenever one closes. */
@@ -57,24 +44,22 @@ test.each([
   "a process whose peers keep opening streams exits as requested ($way, $host)",
   async ({ way, host, code, processes }) => {
     const script = fileURLToPath(new URL("./ending-busy.mjs", import.meta.url));
-    const directory = await mkdtemp(join(tmpdir(), "raftwork-ending-"));
-    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const directory = temporaryDirectory();
     for (let count = 0; count < processes; count += 1) {
-      const child = spawn(process.execPath, [script, way, join(directory, `${count}`), host]);
-      onTestFinished(() => void child.kill("SIGKILL"));
-      const [closed, stderr] = [once(child, "close"), textOf(child.stderr)];
-      const [address] = await once(child.stdout, "data");
+      const child = new Child([script, way, join(directory, `${count}`), host]);
+      const address = await child.until(() => child.text.stdout !== "" && child.text.stdout);
       let answers = 0;
       const onAnswer = (): void => {
         answers += 1;
-        if (answers === 2 * CONNECTIONS * STREAMS_AT_ONCE) child.stdin.end("end");
+        if (answers === 2 * CONNECTIONS * STREAMS_AT_ONCE) child.process.stdin.end("end");
       };
       for (let at = 0; at < CONNECTIONS; at += 1) {
         const session = connect(`http://${address}`).on("error", () => {});
         onTestFinished(() => session.destroy());
         for (let stream = 0; stream < STREAMS_AT_ONCE; stream += 1) keepCalling(session, onAnswer);
       }
-      expect(await closed, await stderr).toEqual([code, null]);
+      const ended = await child.ended;
+      expect(ended, ended.stderr).toMatchObject({ code, signal: null });
     }
   },
   600_000,

@@ -3,15 +3,12 @@
  * process can open the data. Method: processes of the built package (ending.mjs) that end at random moments of their work, several at
  * once, so that they compete for processors.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const SCRIPT = fileURLToPath(new URL("./ending.mjs", import.meta.url));
@@ -45,18 +42,9 @@ const OTHERS: readonly Way[] = [
   { way: "exit", host: "inline", code: 0 },
 ];
 
-let directory = "";
-
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-endings-"));
-});
-
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
-
 /** Ends so many processes, in these ways by turns. */
 async function end(processes: number, ways: readonly Way[]): Promise<void> {
+  const directory = temporaryDirectory();
   const random = new SeededRandom(SEED);
   let count = 0;
   const place = async (_: unknown, at: number): Promise<void> => {
@@ -65,11 +53,9 @@ async function end(processes: number, ways: readonly Way[]): Promise<void> {
       count += 1;
       const afterMs = random.below(WORK_MS_MAX);
       const args = [SCRIPT, own.way, join(directory, `${at}`), own.host, `${afterMs}`];
-      const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "pipe"] });
-      const said = text(child.stderr);
-      const [code, signal] = await once(child, "close");
+      const { code, signal, stderr } = await new Child(args).ended;
       const ended = { ...own, afterMs, signal, code };
-      expect(ended, await said).toEqual({ ...ended, code: own.code, signal: null });
+      expect(ended, stderr).toEqual({ ...ended, code: own.code, signal: null });
     }
   };
   await Promise.all(Array.from({ length: PLACES }, place));

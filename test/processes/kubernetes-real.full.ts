@@ -2,14 +2,14 @@
 // Method: etcd, kube-apiserver and kube-controller-manager in a network of the test's own. The test is the kubelet: it gives pods their
 // addresses, and starts the packed package with each pod's environment and service account. Each test has a Kubernetes namespace of its own.
 import { once } from "node:events";
-import { copyFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { copyFile, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { suiteDirectory } from "../support/directories.ts";
 import { KubernetesApi, TOKEN } from "../support/kubernetes-api.ts";
 import { openNetwork, type TestHost, type TestNetwork } from "../support/namespaces.ts";
 import { ControlPlane } from "./control-plane.ts";
@@ -22,7 +22,7 @@ const PODS = ["raftwork-0", "raftwork-1", "raftwork-2"];
 const MOUNT_ACCOUNT = `mount -t tmpfs tmpfs /var/run && mkdir -p /var/run/secrets/kubernetes.io &&
   ln -s "$0" /var/run/secrets/kubernetes.io/serviceaccount && exec "$@"`;
 
-let directory = "";
+const directory = suiteDirectory();
 let network: TestNetwork | null = null;
 /** Null on a machine that cannot make network namespaces. */
 let plane: ControlPlane | null = null;
@@ -30,7 +30,6 @@ let podHosts: readonly TestHost[] = [];
 let installed: Installed;
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-kubernetes-"));
   network = openNetwork(1 + PODS.length);
   const [first, ...others] = network?.hosts ?? [];
   if (first === undefined) return;
@@ -43,7 +42,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await plane?.close();
   network?.close();
-  await rm(directory, { recursive: true, maxRetries: 5 });
 });
 
 interface Pod {

@@ -1,24 +1,19 @@
 // Goal: nodes find each other by the endpoints of a Kubernetes service, whatever its API server may legitimately do. Method: the packed
 // package with the real client library, processes of `raftwork start`, and a stand-in API server.
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
+import { suiteDirectory } from "../support/directories.ts";
 import { KubernetesApi, TOKEN } from "../support/kubernetes-api.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { freePorts, type Installed, install, StartedNodes } from "./started-node.ts";
 
-let directory = "";
+const directory = suiteDirectory();
 let installed: Installed;
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-kubernetes-"));
   installed = await install(directory, ["@kubernetes/client-node@1"]);
 }, 300_000);
-
-afterAll(async () => {
-  await rm(directory, { recursive: true, maxRetries: 5 });
-});
 
 test("nodes are found in two slices, after an expired version, unreadable credentials and a broken watch", async () => {
   const nodes = await StartedNodes.open();

@@ -6,12 +6,13 @@ import { connect } from "raftwork/client";
 import { expect, onTestFinished, test } from "vitest";
 import { ApiClient } from "../../src/cli/api-client.ts";
 import { freePorts, StartedNodes } from "../processes/started-node.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { buildRelease, scratchDirectory } from "./releases.ts";
+import { buildRelease } from "./releases.ts";
 
 test("a client refuses a released node with advice, and a command falls back to what it knows", async () => {
   const release = await buildRelease("39a055e");
-  const module = join(await scratchDirectory(), "workflows.mjs");
+  const module = join(temporaryDirectory(), "workflows.mjs");
   await writeFile(
     module,
     `import { defineWorkflow } from "${pathToFileURL(join(release, "lib/index.js")).href}";

@@ -12,8 +12,9 @@ import { type RunAnswer, serve } from "raftwork/server";
 import { recordHistory, replayHistory } from "raftwork/testing";
 import { expect, onTestFailed, test } from "vitest";
 import { got } from "../server/support/served.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { ringOf } from "../support/encrypted-files.ts";
-import { RELEASES, recorded, scratchDirectory } from "./releases.ts";
+import { RELEASES, recorded } from "./releases.ts";
 
 interface Scenario {
   readonly workflows: raftwork.AnyWorkflow[];
@@ -33,7 +34,7 @@ const { loadScenario } = (await import(new URL("scenario/index.mjs", import.meta
 };
 
 async function unpack(commit: string): Promise<string> {
-  const dataDir = await scratchDirectory();
+  const dataDir = temporaryDirectory();
   const files = recorded(commit, "data.json.gz") as Record<string, string>;
   for (const [name, content] of Object.entries(files)) {
     await mkdir(dirname(join(dataDir, name)), { recursive: true });
@@ -65,12 +66,12 @@ function reportUnfinished(runtime: raftwork.WorkflowRuntime): void {
 
 /** Backs up a node that has no workflows, so that no run advances, and returns the restored directory. */
 async function restoredFrom(options: raftwork.RuntimeOptions): Promise<string> {
-  const file = join(await scratchDirectory(), "backup.rwb");
+  const file = join(temporaryDirectory(), "backup.rwb");
   {
     await using runtime = await raftwork.WorkflowRuntime.open({ ...options, workflows: [] });
     await runtime.backup(file);
   }
-  const dataDir = await scratchDirectory();
+  const dataDir = temporaryDirectory();
   await raftwork.WorkflowRuntime.restore(file, { dataDir, nodeId: options.nodeId });
   return dataDir;
 }

@@ -7,6 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import {
   databaseFilesOfKey,
   filesWith,
@@ -15,8 +16,9 @@ import {
   onlyKey,
   ringOf,
 } from "../support/encrypted-files.ts";
+import { collect } from "../support/promises.ts";
 import { IS_FULL } from "../support/suite.ts";
-import { buildRelease, root, scratchDirectory } from "./releases.ts";
+import { buildRelease, root } from "./releases.ts";
 
 const PHASES = IS_FULL ? ["start", "rows", "tables", "journal"] : ["rows"];
 
@@ -35,8 +37,8 @@ function runNode(plan: object): Promise<{ end: unknown; lines: string[] }> {
 
 test("kills while a directory of 39a055e is encrypted and its key is rotated lose nothing", async () => {
   const release = await buildRelease("39a055e");
-  const dataDir = await scratchDirectory();
-  const keyFile = join(await scratchDirectory(), "keys");
+  const dataDir = temporaryDirectory();
+  const keyFile = join(temporaryDirectory(), "keys");
   const completed: string[] = [];
   let processes = 0;
   const runUntil = async (
@@ -88,8 +90,7 @@ test("kills while a directory of 39a055e is encrypted and its key is rotated los
     const run = runtime.getRun(workflowId);
     expect(await run.waitForCompletion()).toBe(`secret result of secret ${workflowId}`);
     expect((await run.describe()).memo).toEqual({ note: "secret memo" });
-    const chunks: unknown[] = [];
-    for await (const part of run.stream("progress")) chunks.push(part);
+    const chunks = await collect(run.stream("progress"));
     expect(chunks).toMatchObject([{ chunk: "secret chunk" }]);
   }
 }, 300_000);

@@ -3,11 +3,11 @@
  * current built package installed, compiled with the compiler options of that commit, and run as processes.
  */
 import { execFile } from "node:child_process";
-import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { cp, mkdir, readdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
+import { suiteDirectory } from "../support/directories.ts";
 import { PostgresServer } from "../support/postgres.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { buildRelease, RELEASES, root } from "./releases.ts";
@@ -94,7 +94,7 @@ async function install(project: string, release: string): Promise<void> {
 
 describe.each(RELEASES)("the examples of %s", (commit) => {
   const examples = EXAMPLES[commit] ?? [];
-  let project = "";
+  const project = suiteDirectory();
   let diagnostics = "";
   // The default options apply, as for a user: the test suite's own setting is removed.
   const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
@@ -106,7 +106,6 @@ describe.each(RELEASES)("the examples of %s", (commit) => {
     });
 
   beforeAll(async () => {
-    project = await mkdtemp(join(tmpdir(), "raftwork-released-"));
     await install(project, await buildRelease(commit));
     // The compiler writes the JavaScript even if it finds errors.
     const compiler = join(root, "node_modules/typescript-native/bin/tsc");
@@ -115,8 +114,6 @@ describe.each(RELEASES)("the examples of %s", (commit) => {
       (error: Error & { stdout: string }) => `${error.stdout}${error.message}`,
     );
   }, TIMEOUT_MS);
-
-  afterAll(() => rm(project, { recursive: true, force: true }));
 
   test("compile against the current types", async () => {
     expect(diagnostics).toBe("");

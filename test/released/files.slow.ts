@@ -11,8 +11,9 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import type { connect } from "raftwork/client";
 import { serve } from "raftwork/server";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { keyFileOf } from "../support/encrypted-files.ts";
-import { buildRelease, scratchDirectory } from "./releases.ts";
+import { buildRelease } from "./releases.ts";
 
 const WRITE = `
   const [, entry, directory] = process.argv;
@@ -51,7 +52,7 @@ async function entryOf(file: string): Promise<string> {
 }
 
 test("an encrypted directory, a backup and a restored directory of eb20337d open with their runs", async () => {
-  const directory = await scratchDirectory();
+  const directory = temporaryDirectory();
   const encryption = { keyFile: join(directory, "keys") };
   await writeFile(encryption.keyFile, keyFileOf("first-key"));
   const args = ["--input-type=module", "--eval", WRITE, await entryOf("lib/index.js"), directory];
@@ -74,7 +75,7 @@ test("an encrypted directory, a backup and a restored directory of eb20337d open
 
 test("a client of eb20337d starts, cancels, forks and reads runs on a node of this version", async () => {
   const released: { connect: typeof connect } = await import(await entryOf("lib/client.js"));
-  const dataDir = await scratchDirectory();
+  const dataDir = temporaryDirectory();
   await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [order] });
   await using server = await serve(runtime, { port: 0 });
   await using client = released.connect({ urls: server.url ?? "", callTimeout: "2m" });

@@ -10,7 +10,8 @@ import { expect, test } from "vitest";
 import { RESTORED_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import { buildRelease, scratchDirectory } from "./releases.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { buildRelease } from "./releases.ts";
 
 const OPEN = `
   const { WorkflowRuntime } = await import(process.argv[1]);
@@ -18,7 +19,7 @@ const OPEN = `
   await opening.then((runtime) => runtime.close(), (error) => console.log(error.code, error.message));`;
 
 test.each(["2742880", "39a055e"])("%s refuses a restored directory", async (commit) => {
-  const dataDir = await scratchDirectory();
+  const dataDir = temporaryDirectory();
   const store = await NodeStore.open(await LevelBackend.open({ dataDir }));
   const formatVersion = RESTORED_FORMAT_VERSION;
   await store.initialise({ clusterId: "new", nodeId: "amber", incarnation: 1, formatVersion });

@@ -7,7 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterInfo } from "raftwork";
 import { onTestFailed, onTestFinished } from "vitest";
 import { freePorts } from "../processes/started-node.ts";
-import { buildRelease, root, scratchDirectory } from "./releases.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { buildRelease, root } from "./releases.ts";
 
 export const NODE_IDS: readonly string[] = ["amber", "birch", "cedar"];
 const POLL_MS = 20;
@@ -67,7 +68,7 @@ export class MixedCluster {
   }
 
   static async #open(release: string, url?: string): Promise<MixedCluster> {
-    const cluster = new MixedCluster(await scratchDirectory(), release, await freePorts(3));
+    const cluster = new MixedCluster(temporaryDirectory(), release, await freePorts(3));
     cluster.#url = url;
     onTestFailed(() => void process.stderr.write(cluster.#log.slice(-100).join("")));
     onTestFinished(async () => {

@@ -1,13 +1,10 @@
 /** The released commits: their builds and their recordings. */
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
-import { onTestFinished } from "vitest";
 
 /** The checkout, which is also the directory of the current package. */
 export const root: string = fileURLToPath(new URL("../..", import.meta.url));
@@ -28,11 +25,4 @@ export async function buildRelease(commit: string): Promise<string> {
 export function recorded(commit: string, name: string): unknown {
   const bytes = readFileSync(new URL(`recorded/${commit}/${name}`, import.meta.url));
   return JSON.parse((name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString());
-}
-
-/** Makes a directory that is removed when the test ends. */
-export async function scratchDirectory(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-released-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  return directory;
 }

@@ -12,9 +12,9 @@ import type {
   ScheduleDescription,
 } from "raftwork";
 import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
-import { scratchDirectory } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
 
 /** For each client and stage. */
@@ -184,7 +184,7 @@ async function rulesOf(cluster: MixedCluster, id: string): Promise<number> {
 /** The release can restore a backup that an upgraded node makes during the upgrade. */
 async function checkBackup(cluster: MixedCluster): Promise<void> {
   const [[upgraded = ""], [old = ""]] = [cluster.nodesOf("current"), cluster.nodesOf("released")];
-  const directory = await scratchDirectory();
+  const directory = temporaryDirectory();
   await cluster.call(upgraded, "backup", join(directory, "backup"));
   await cluster.call(old, "restore", join(directory, "backup"), join(directory, "restored"));
 }

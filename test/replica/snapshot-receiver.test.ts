@@ -7,6 +7,7 @@ import { StateRanges } from "../../src/storage/group/state-ranges.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import type { KeyValueStore } from "../../src/storage/table/key-value-store.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { deferred } from "../support/promises.ts";
 
 const GROUP = 1;
 
@@ -66,10 +67,7 @@ test.each(TURNS)(
   "nothing is written of a snapshot that a newer one replaces %i turns after its chunk",
   async (turns) => {
     const { receiver, ranges } = receiving();
-    let give = (): void => {};
-    const given = new Promise<void>((resolve) => {
-      give = resolve;
-    });
+    const { promise: given, resolve: give } = deferred();
     async function* later(): AsyncGenerator<Uint8Array> {
       await given;
       yield* oneChunk(10);

@@ -1,11 +1,9 @@
 /** Tests that no code of the application sees the async context of a caller. Method: a process of the built package, ten tenants at a time. */
 import { execFile } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { PostgresServer } from "../support/postgres.ts";
 
 const CHILD = fileURLToPath(new URL("./async-context-child.mjs", import.meta.url));
@@ -31,8 +29,7 @@ const KINDS = [
 /** Defines the tests for the Node.js program that `node` returns. */
 export function asyncContextTests(node: () => string): void {
   async function expectNoTenant(where: string, kinds: readonly string[]): Promise<void> {
-    const directory = await mkdtemp(join(tmpdir(), "raftwork-context-"));
-    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const directory = temporaryDirectory();
     const options = { timeout: 240_000, killSignal: "SIGKILL" } as const;
     const { stdout } = await promisify(execFile)(node(), [CHILD, directory, where], options);
     const seen = Object.fromEntries(kinds.map((kind) => [kind, ["none"]]));

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
+import { errorOf } from "../support/promises.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => ctx.sleep("1d"));
@@ -10,13 +11,6 @@ const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) =>
   ctx.waitForSignal("go"),
 );
 const options = { workflowId: "w" };
-
-async function errorOf(work: Promise<unknown>): Promise<Error & { code: string }> {
-  return work.then(
-    () => expect.unreachable("it was to fail"),
-    (error: unknown) => error as Error & { code: string },
-  );
-}
 
 test.each<{ code: string; call: (runtime: WorkflowRuntime) => Promise<unknown> }>([
   {

@@ -13,6 +13,7 @@ import { historyEvent } from "../../src/api/history-view.ts";
 import { RunHandle } from "../../src/api/run-handle.ts";
 import type { EventsAnswer, WorkflowService } from "../../src/api/service.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
+import { collect } from "../support/promises.ts";
 import { slowTest } from "../support/suite.ts";
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, item: string) => {
@@ -118,8 +119,7 @@ describe("history", () => {
     await using runtime = await TestRuntime.open({ workflows: [order] });
     const run = await runtime.startWorkflow(order, "tea");
     await runtime.sleep("1m");
-    const events: HistoryEvent[] = [];
-    for await (const event of run.history()) events.push(event);
+    const events = await collect(run.history());
     expect(events.map(({ type, key, value }) => ({ type, key, value }))).toEqual([
       { type: "RunStart", key: null, value: "tea" },
       { type: "Checkpoint", key: "var:status#0", value: "new" },
@@ -133,8 +133,7 @@ describe("history", () => {
       },
     ]);
     expect(events.map(({ index }) => index)).toEqual([0, 1, 2, 3, 4, 5]);
-    const tail: HistoryEvent[] = [];
-    for await (const event of run.history({ from: 4 })) tail.push(event);
+    const tail = await collect(run.history({ from: 4 }));
     expect(tail).toEqual(events.slice(4));
     await expect(first(run.history({ from: -1 }))).rejects.toThrow("history.from");
   });
@@ -320,8 +319,7 @@ describe("listRuns", () => {
     await runtime.sleep("1m");
     const { runs } = await runtime.listRuns();
     const described = await run.describe();
-    const events: HistoryEvent[] = [];
-    for await (const event of run.history()) events.push(event);
+    const events = await collect(run.history());
     for (const shown of [...runs, described, ...events]) {
       expect(Object.getPrototypeOf(shown)).toBe(Object.prototype);
     }

@@ -1,9 +1,7 @@
 /** Goal: a node that closes under load flushes the writes in flight and reports no failure. Method: memory disk, virtual time. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { cases } from "../support/suite.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
@@ -36,7 +34,7 @@ test.each([1, 2, 5, 20, 100])(
 );
 
 test("a refused close leaves the node unchanged: signals still close it", async () => {
-  const dataDir = await mkdtemp(join(tmpdir(), "raftwork-closing-"));
+  const dataDir = temporaryDirectory();
   const before = process.listenerCount("SIGTERM");
   const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error", closeOn: ["SIGTERM"] });
   try {
@@ -44,7 +42,6 @@ test("a refused close leaves the node unchanged: signals still close it", async 
     expect(process.listenerCount("SIGTERM")).toBe(before + 1);
   } finally {
     await runtime.close();
-    await rm(dataDir, { recursive: true });
   }
   expect(process.listenerCount("SIGTERM")).toBe(before);
 });

@@ -7,8 +7,8 @@ import { Level } from "level";
 import type { EncryptionOptions, KeyRing, RuntimeOptions } from "raftwork";
 import { describe, expect, test } from "vitest";
 import { KeySource } from "../../src/runtime/host/key-source.ts";
-import { temporaryDirectory } from "../storage/support.ts";
 import { VirtualScheduler } from "../storage/virtual-scheduler.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import {
   databaseFilesOfKey,
   filesWith,

@@ -5,35 +5,29 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, constants, createReadStream, openSync } from "node:fs";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { constants as systemConstants, tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
+import { constants as systemConstants } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { BufferedLines } from "../../src/runtime/options/logging.ts";
 import { threadEnvironment } from "../../src/runtime/thread/host-thread.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { asFirstProcess } from "../support/namespaces.ts";
 
 const CHILD = fileURLToPath(new URL("./environment-child.mjs", import.meta.url));
 let directory = "";
 
-beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-surroundings-"));
+beforeEach(() => {
+  directory = temporaryDirectory();
 });
 
-afterEach(async () => {
-  await rm(directory, { recursive: true, force: true });
-});
-
-/** A process that shows something. */
-function start(
-  show: string,
-  extra = "",
-  stderr: "pipe" | "inherit" | number = "inherit",
-): ChildProcess {
+/** Starts a process whose stderr is not read. */
+function start(show: string, extra: string, stderr: "pipe" | number): ChildProcess {
   const child = spawn(process.execPath, [CHILD, show, join(directory, "data"), extra], {
     stdio: ["pipe", "pipe", stderr],
   });
@@ -43,13 +37,11 @@ function start(
   return child;
 }
 
-/** Returns the output of a process, once it has exited. */
-async function said(child: ChildProcess): Promise<unknown[]> {
-  const lines: unknown[] = [];
-  if (child.stdout === null) throw new Error("nothing can be heard");
-  createInterface({ input: child.stdout }).on("line", (line) => lines.push(JSON.parse(line)));
-  await once(child, "close");
-  return lines;
+/** Returns the output and the exit code of a process. */
+async function shown(show: string, extra = "", within: readonly string[] = []) {
+  const child = new Child([CHILD, show, join(directory, "data"), extra], { within });
+  const { code } = await child.ended;
+  return { said: child.lines().map((line): unknown => JSON.parse(line)), code };
 }
 
 test("agents that NODE_OPTIONS loads are loaded into the main thread only", async () => {
@@ -149,28 +141,19 @@ describe("a stderr that is not read", () => {
 
 describe("SIGTERM with closeOn next to a web server", () => {
   test("ends the process once the runtime is closed", async () => {
-    const child = start("serves");
-    expect(await said(child)).toEqual([["exit", 0]]);
-    expect([child.exitCode, child.signalCode]).toEqual([0, null]);
+    expect(await shown("serves")).toEqual({ said: [["exit", 0]], code: 0 });
   });
 
   test("leaves exiting to the program's own handler, if there is one", async () => {
-    expect(await said(start("serves", "handles"))).toEqual(["handled", ["exit", 0]]);
+    expect((await shown("serves", "handles")).said).toEqual(["handled", ["exit", 0]]);
   });
 });
 
 describe("as the first process of a container", () => {
   /** Returns its output and exit code; null without PID namespaces. */
-  async function contained(show: string): Promise<{ said: unknown[]; code: number } | null> {
+  async function contained(show: string): Promise<unknown> {
     const first = asFirstProcess();
-    if (first === null) return null;
-    const args = [...first.args, process.execPath, CHILD, show, join(directory, "data")];
-    const child = spawn(first.command, args, { stdio: ["ignore", "pipe", "inherit"] });
-    onTestFinished(() => {
-      child.kill("SIGKILL");
-    });
-    const lines = await said(child);
-    return { said: lines, code: child.exitCode ?? -1 };
+    return first && shown(show, "", [first.command, ...first.args]);
   }
 
   test("a node is ended when a turn does not return", async () => {

@@ -2,40 +2,25 @@
  * Goal: a runtime is a good guest in a process that handles its own rejections, is debugged, reloads modules, or was started with unusual
  * flags. Method: processes of the built package.
  */
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { once } from "node:events";
-import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import ts from "typescript";
-import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { programsOf, root } from "../examples/programs.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 
 let directory = "";
 
 beforeEach(async () => {
-  directory = await mkdtemp(join(tmpdir(), "raftwork-guest-"));
+  directory = temporaryDirectory();
   await mkdir(join(directory, "node_modules"));
   await symlink(root, join(directory, "node_modules/raftwork"));
 });
 
-afterEach(() => rm(directory, { recursive: true, force: true }));
-
-interface Started {
-  readonly child: ChildProcessWithoutNullStreams;
-  readonly ended: Promise<{ code: number | null; stdout: string; stderr: string }>;
-}
-
-function start(source: string, flags: readonly string[] = []): Started {
-  const args = [...flags, "--input-type=module", "--eval", source];
+function start(source: string, flags: readonly string[] = []): Child {
   const env = { ...process.env, RAFTWORK_DATA_DIR: "data" };
-  const child = spawn(process.execPath, args, { cwd: directory, env });
-  onTestFinished(() => void child.kill("SIGKILL"));
-  const text = { stdout: "", stderr: "" };
-  child.stdout.on("data", (chunk: Buffer) => (text.stdout += chunk.toString()));
-  child.stderr.on("data", (chunk: Buffer) => (text.stderr += chunk.toString()));
-  const ended = once(child, "close").then(() => ({ code: child.exitCode, ...text }));
-  return { child, ended };
+  return Child.evaluate(source, { cwd: directory, env }, flags);
 }
 
 const IMPORT = 'import { defineWorkflow, WorkflowRuntime } from "raftwork";';
@@ -116,7 +101,7 @@ test("a run is not suspected when its process is stopped at a breakpoint", async
   // The third and fourth start are those in which the guard against crash loops watches each run.
   for (const holdMs of [1000, 0, 0, 0]) {
     const debugged = start(source("50ms"), ["--inspect-wait=127.0.0.1:0"]);
-    const [url] = /ws:\S+/.exec(String(await once(debugged.child.stderr, "data"))) ?? [];
+    const [url] = /ws:\S+/.exec(await debugged.line("ws:", "stderr")) ?? [];
     const client = `const socket = new WebSocket("${url}");
       socket.onopen = () => ["Debugger.enable", "Runtime.runIfWaitingForDebugger"]
         .forEach((method, id) => socket.send(JSON.stringify({ id, method })));
@@ -125,9 +110,8 @@ test("a run is not suspected when its process is stopped at a breakpoint", async
       };`;
     const flags = "WebSocket" in globalThis ? [] : ["--experimental-websocket"];
     const inspector = start(client, flags);
-    await once(inspector.child.stdout, "data");
-    debugged.child.kill("SIGKILL");
-    const { code, stderr } = await debugged.ended;
+    await inspector.line();
+    const { code, stderr } = await debugged.kill();
     expect(code).toBeNull();
     expect(stderr).not.toContain("ERR_WORKFLOW_STUCK");
   }

@@ -1,23 +1,17 @@
 /** Goal: the public runtime on a real disk and the real clock: open, run, close, open again; locks, signals, processes. */
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow, type WorkflowDefinition, WorkflowRuntime } from "../../src/index.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { slowTest } from "../support/suite.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const QUIET = { logLevel: "error" } as const;
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-runtime-"));
-});
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
 const sum: WorkflowDefinition<readonly number[], number> = defineWorkflow(
@@ -30,40 +24,18 @@ const sum: WorkflowDefinition<readonly number[], number> = defineWorkflow(
 );
 
 /** Runs a script with the data directory in its own process. It uses the built package, which starts faster. */
-function child(script: string): ChildProcess {
+function start(script: string): Child {
   const source = `
     import { WorkflowRuntime, defineWorkflow } from "raftwork";
     const options = { dataDir: ${JSON.stringify(dataDir)} };
     ${script}`;
-  return spawn(process.execPath, ["--input-type=module", "--eval", source], {
-    cwd: root,
-    stdio: ["ignore", "pipe", "pipe"],
-  });
+  return Child.evaluate(source, { cwd: root });
 }
 
 /** The output of a process, without its first line about the data directory. */
-function output(process: ChildProcess): Promise<{ code: number | null; text: string }> {
-  let text = "";
-  for (const stream of [process.stdout, process.stderr]) {
-    stream?.on("data", (chunk: Buffer) => {
-      text += chunk.toString();
-    });
-  }
-  return new Promise((resolve) => {
-    process.on("close", (code) => {
-      resolve({ code, text: text.replace(/.*"new data directory".*\n/, "") });
-    });
-  });
-}
-
-function line(process: ChildProcess, wanted: string): Promise<void> {
-  return new Promise((resolve) => {
-    let text = "";
-    process.stdout?.on("data", (chunk: Buffer) => {
-      text += chunk.toString();
-      if (text.includes(wanted)) resolve();
-    });
-  });
+async function output(child: Child): Promise<{ code: number | null; text: string }> {
+  const { code, stdout, stderr } = await child.ended;
+  return { code, text: stdout + stderr.replace(/.*"new data directory".*\n/, "") };
 }
 
 describe("on disk", () => {
@@ -124,35 +96,32 @@ describe("on disk", () => {
 
 describe("the process", () => {
   slowTest("stays alive until close, and then exits by itself", async () => {
-    const ended = output(
-      child(`
+    const child = start(`
         const runtime = await WorkflowRuntime.open(options);
         console.log("open");
         setTimeout(async () => { await runtime.close(); console.log("closed"); }, 300).unref();
-      `),
-    );
-    const { code, text } = await ended;
+      `);
+    const { code, text } = await output(child);
     expect({ code, text: text.trim() }).toEqual({ code: 0, text: "open\nclosed" });
   });
 
   test.each(["SIGTERM", "SIGINT"] as const)("closes on %s when asked to", async (signal) => {
-    const process = child(`
+    const child = start(`
       const runtime = await WorkflowRuntime.open({ ...options, closeOn: ["SIGTERM", "SIGINT"] });
       console.log("open");
       process.on("exit", (code) => console.log("exit", code));
     `);
-    const ended = output(process);
-    await line(process, "open");
-    process.kill(signal);
-    const { code, text } = await ended;
+    await child.line("open");
+    child.process.kill(signal);
+    const { code, text } = await output(child);
     expect({ code, text: text.trim() }).toEqual({ code: 0, text: "open\nexit 0" });
   });
 
   slowTest(
     "shuts down cleanly while its main program awaits a run; other errors still end it",
     async () => {
-      const awaiting = (behind: string): ChildProcess =>
-        child(`
+      const awaiting = (behind: string): Child =>
+        start(`
         const runtime = await WorkflowRuntime.open({ ...options, closeOn: ["SIGINT"] });
         const nap = runtime.registerWorkflow("nap", 1, async (ctx) => ctx.sleep("1h"));
         const run = await runtime.startWorkflow(nap, undefined, { workflowId: "nap" });
@@ -163,17 +132,16 @@ describe("the process", () => {
         ['console.log("done");', 0, /^open\ndone\n$/],
         ['throw new Error("its own");', 1, /^open\n[^]*throw[^]*Error: its own/],
       ] as const) {
-        const process = awaiting(behind);
-        const ended = output(process);
-        await line(process, "open");
-        process.kill("SIGINT");
-        expect(await ended).toEqual({ code, text: expect.stringMatching(said) as string });
+        const child = awaiting(behind);
+        await child.line("open");
+        child.process.kill("SIGINT");
+        expect(await output(child)).toEqual({ code, text: expect.stringMatching(said) as string });
       }
     },
   );
 
   slowTest("a second signal ends it while it waits for steps", async () => {
-    const process = child(`
+    const child = start(`
       const hangs = defineWorkflow({ name: "hangs", version: 1 }, async (ctx) =>
         ctx.step("hangs", () => { console.log("open"); return new Promise(() => {}); }));
       const runtime = await WorkflowRuntime.open({ ...options, workflows: [hangs], closeOn: ["SIGTERM"] });
@@ -184,21 +152,18 @@ describe("the process", () => {
       }, 1);
       await runtime.startWorkflow(hangs);
     `);
-    const ended = new Promise((resolve) => {
-      process.on("close", (code, signal) => resolve({ code, signal }));
-    });
-    await line(process, "open");
-    process.kill("SIGTERM");
-    await line(process, "closing");
-    process.kill("SIGTERM");
-    expect(await ended).toEqual({ code: null, signal: "SIGTERM" });
+    await child.line("open");
+    child.process.kill("SIGTERM");
+    await child.line("closing");
+    child.process.kill("SIGTERM");
+    expect(await child.ended).toMatchObject({ code: null, signal: "SIGTERM" });
   });
 
   slowTest(
     "an unhandled rejection in a workflow does not end it, and is logged to stderr",
     async () => {
       const { code, text } = await output(
-        child(`
+        start(`
         const careless = defineWorkflow({ name: "careless", version: 1 }, async (ctx) => {
           void ctx.step("failing", () => { throw new Error("nobody awaits me"); }, { retry: { maximumAttempts: 1 } }).then(() => {});
           await ctx.sleep(100);

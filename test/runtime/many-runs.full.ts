@@ -2,12 +2,10 @@
  * Goal: with 100,000 runs, the cost of a page depends only on its size. Method: a node on a real disk; the rows that it scans are counted.
  * Each query is served by an index. `npm run bench -- --runs 100000` measures the time.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { defineWorkflow, type RunFilter, WorkflowRuntime } from "../../src/index.ts";
 import { Overlay } from "../../src/storage/group/overlay.ts";
+import { suiteDirectory } from "../support/directories.ts";
 
 const RUNS = 100_000;
 const AT_ONCE = 1000;
@@ -17,10 +15,9 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (_ctx, at: num
   if (at % 100 === 0) throw new RangeError("sold out");
 });
 
-let dataDir = "";
+const dataDir = suiteDirectory();
 let runtime: WorkflowRuntime;
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-many-runs-"));
   runtime = await WorkflowRuntime.open({ dataDir, workflows: [order], logLevel: "silent" });
   for (let from = 0; from < RUNS; from += AT_ONCE) {
     const batch = Array.from({ length: AT_ONCE }, async (_, index) => {
@@ -38,7 +35,6 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(async () => {
   await runtime.close();
-  await rm(dataDir, { recursive: true, force: true });
 });
 
 /** How many rows of the state a call scans. */

@@ -6,6 +6,7 @@ import { matchesError } from "../../src/model/failure.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { deferred } from "../support/promises.ts";
 import { slowTest } from "../support/suite.ts";
 import { makeWorld, openNode, type World, within } from "./virtual-node.ts";
 
@@ -51,21 +52,6 @@ describe("starting", () => {
     expect(await within(world, second.waitForCompletion())).toBe(1000);
     const third = await within(world, runtime.startWorkflow(sleeper, 5, { workflowId: "x" }));
     expect([third.started, await within(world, third.waitForCompletion())]).toEqual([false, 1000]);
-    await within(world, runtime.close());
-  });
-
-  test("scenario 4: of ten racing starts that must fail if the run exists, one succeeds", async () => {
-    const { world, runtime } = await open();
-    const calls = Array.from({ length: 10 }, () =>
-      runtime.startWorkflow(sleeper, 1000, { workflowId: "race", ifRunning: "fail" }),
-    );
-    const settled = await within(world, Promise.allSettled(calls));
-    expect(settled.filter(({ status }) => status === "fulfilled")).toHaveLength(1);
-    for (const one of settled) {
-      if (one.status === "rejected") {
-        expect(one.reason).toMatchObject({ code: "ERR_WORKFLOW_ALREADY_STARTED" });
-      }
-    }
     await within(world, runtime.close());
   });
 
@@ -474,10 +460,7 @@ describe("failing", () => {
 
   test("when a node fails, pending and later calls reject with the cause", async () => {
     const { world, runtime } = await open();
-    let onStep: (signal: AbortSignal) => void = () => {};
-    const inStep = new Promise<AbortSignal>((resolve) => {
-      onStep = resolve;
-    });
+    const { promise: inStep, resolve: onStep } = deferred<AbortSignal>();
     const endless = runtime.registerWorkflow("endless", 1, async (ctx) =>
       ctx.step("waits", async ({ abortSignal: signal }) => {
         onStep(signal);

@@ -2,22 +2,16 @@
  * Goal: scenarios that need more than a test runtime: a clean shutdown, the system's own timers. Method: the runtime on virtual time where
  * possible, and on a real disk and clock where those are under test.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-scenarios-"));
-});
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, ms: number) => {

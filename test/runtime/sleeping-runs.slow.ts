@@ -2,22 +2,16 @@
  * Goal: scenario 48: a sleeping run takes almost no memory, and many runs that are due at once all wake up. Method: a node on a real disk
  * and clock; the heap is measured.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/index.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { heapUsed, openCore } from "./measured-core.ts";
 
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-sleepers-"));
-});
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, ms: number) => {

@@ -2,92 +2,35 @@
  * Goal: after a restart, code that spins or kills the process blocks only its own run. Method: real processes on a real disk; the test
  * kills a process that hangs. Each process runs a script against the built package, which starts faster.
  */
-import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "../../src/index.ts";
 import { BootRecords } from "../../src/runtime/watch/crash-loop-guard.ts";
 import { TurnWatch } from "../../src/runtime/watch/turn-watch.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 
 /** Timeout of a wait, reached only if its condition never holds. */
 const PATIENT = { timeout: 30_000 };
 const root = fileURLToPath(new URL("../..", import.meta.url));
 let dataDir = "";
-let children: ChildProcess[] = [];
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-stuck-"));
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
-afterEach(async () => {
-  for (const process of children) process.kill("SIGKILL");
-  children = [];
-  await rm(dataDir, { recursive: true, force: true });
-});
-
-/** Lives until it is killed, unless its script ends it. */
-class Life {
-  readonly ended: Promise<{ code: number | null; signal: NodeJS.Signals | null }>;
-  readonly #process: ChildProcess;
-  #text = "";
-  #onText: () => void = () => {};
-
-  constructor(options: RuntimeOptions, script: string) {
-    const source = `
-      import { defineWorkflow, WorkflowRuntime } from "raftwork";
-      const options = ${JSON.stringify({ dataDir, ...options })};
-      ${script}`;
-    const args = ["--input-type=module", "--eval", source];
-    const child = spawn(process.execPath, args, { cwd: root, stdio: ["pipe", "pipe", "pipe"] });
-    this.#process = child;
-    children.push(child);
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on("data", (chunk: Buffer) => {
-        this.#text += chunk.toString();
-        this.#onText();
-      });
-    }
-    this.ended = new Promise((resolve) => {
-      child.on("close", (code, signal) => {
-        this.#onText();
-        resolve({ code, signal });
-      });
-    });
-  }
-
-  /** The first line with these words. */
-  async line(wanted: string): Promise<string> {
-    for (;;) {
-      const found = this.#text.split("\n").find((line) => line.includes(wanted));
-      if (found !== undefined) return found;
-      if (this.#process.exitCode !== null || this.#process.signalCode !== null) {
-        throw new Error(`the process ended without saying ${wanted}: ${this.#text}`);
-      }
-      await new Promise<void>((resolve) => {
-        this.#onText = resolve;
-      });
-    }
-  }
-
-  say(text: string): void {
-    this.#process.stdin?.write(text);
-  }
-
-  /** Stops reading the process's stderr. */
-  closeStderr(): void {
-    this.#process.stderr?.destroy();
-  }
-
-  async kill(): Promise<void> {
-    this.#process.kill("SIGKILL");
-    await this.ended;
-  }
+/** Starts a process that lives until it is killed, unless its script ends it. */
+function start(options: RuntimeOptions, script: string): Child {
+  const source = `
+    import { defineWorkflow, WorkflowRuntime } from "raftwork";
+    const options = ${JSON.stringify({ dataDir, ...options })};
+    ${script}`;
+  return Child.evaluate(source, { cwd: root });
 }
 
 /** Two runs: one waits, the other spins once its step is done. */
@@ -122,16 +65,16 @@ function open(options: RuntimeOptions = {}): Promise<WorkflowRuntime> {
 
 test("with logFormat text, the thread reports an endless loop in a readable line", async () => {
   const script = SPINS.replace('"spins"', '"spins\\u202e"');
-  const life = new Life({ turnTimeout: 300, logFormat: "text" }, script);
-  expect(await life.line("has not returned")).toMatch(
+  const life = start({ turnTimeout: 300, logFormat: "text" }, script);
+  expect(await life.line("has not returned", "stderr")).toMatch(
     /^[\d:.]{12} ERROR a turn .* workflowId=spins\\u202e .*code=ERR_WORKFLOW_STUCK$/,
   );
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
   test("scenario 125: an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
-    const life = new Life({ turnTimeout: 300, replay }, SPINS);
-    const told: unknown = JSON.parse(await life.line("has not returned"));
+    const life = start({ turnTimeout: 300, replay }, SPINS);
+    const told: unknown = JSON.parse(await life.line("has not returned", "stderr"));
     expect(told).toMatchObject({
       level: 50,
       code: "ERR_WORKFLOW_STUCK",
@@ -168,9 +111,9 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
 test.each(["inline", "thread"] as const)(
   "onStuckTurn exit: the process is ended by SIGKILL, with the Raft host %s",
   async (raftHost) => {
-    const life = new Life({ turnTimeout: 300, onStuckTurn: "exit", raftHost }, SPINS);
-    await life.line("has not returned");
-    expect(await life.ended).toEqual({ code: null, signal: "SIGKILL" });
+    const life = start({ turnTimeout: 300, onStuckTurn: "exit", raftHost }, SPINS);
+    await life.line("has not returned", "stderr");
+    expect(await life.ended).toMatchObject({ code: null, signal: "SIGKILL" });
     await using runtime = await open();
     await runtime.events.once("runBlocked");
     expect((await runtime.getRun("spins").describe()).waitingFor).toBe("blocked");
@@ -190,10 +133,10 @@ test("onStuckTurn exit: the process is ended even if its stderr is no longer rea
     console.log("has begun");
     process.stdin.once("data", () => run.signal("go", null));
   `;
-  const life = new Life({ turnTimeout: 300, onStuckTurn: "exit" }, script);
+  const life = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
   await life.line("has begun");
-  life.closeStderr();
-  life.say("go");
+  life.process.stderr.destroy();
+  life.process.stdin.write("go");
   expect((await life.ended).signal).toBe("SIGKILL");
 });
 
@@ -241,7 +184,7 @@ test("a run that kills the process whenever it is loaded is eventually identifie
     await runtime.getRun("kills").waitForCompletion();
   `;
   for (let life = 0; life < 4; life += 1) {
-    expect((await new Life({}, script).ended).signal).toBe("SIGKILL");
+    expect((await start({}, script).ended).signal).toBe("SIGKILL");
   }
   await using runtime = await open();
   await runtime.events.once("runBlocked");
@@ -259,7 +202,7 @@ test("a run that spins in its first turn, before anything of it is saved, is blo
     const runtime = await WorkflowRuntime.open({ ...options, workflows: [spinner] });
     await runtime.startWorkflow(spinner, undefined, { workflowId: "spins" });
   `;
-  const life = new Life({ turnTimeout: 300, onStuckTurn: "exit" }, script);
+  const life = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
   expect((await life.ended).signal).toBe("SIGKILL");
   calls = 0;
   await using runtime = await open();
@@ -283,10 +226,10 @@ test("a run that kills the process in its first turn is eventually identified, a
   const first = `
     await runtime.startWorkflow(waiter, undefined, { workflowId: "waits" });
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });`;
-  expect((await new Life({}, script(first)).ended).signal).toBe("SIGKILL");
+  expect((await start({}, script(first)).ended).signal).toBe("SIGKILL");
   // Whoever starts the process again starts nothing else in it.
   for (let life = 1; life < 4; life += 1) {
-    expect((await new Life({}, script("")).ended).signal).toBe("SIGKILL");
+    expect((await start({}, script("")).ended).signal).toBe("SIGKILL");
   }
   await using runtime = await open();
   const run = runtime.getRun(mended, "kills");

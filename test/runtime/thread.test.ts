@@ -33,6 +33,7 @@ import { MemoryNetwork } from "../../src/testing/memory-network.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { LoopScheduler } from "../support/loop-scheduler.ts";
+import { deferred } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { type Arrived, notingHost, notingMain, PumpedPorts } from "../support/thread-ends.ts";
 import { makeWorld, within } from "./virtual-node.ts";
@@ -158,10 +159,7 @@ describe("the channel", () => {
       port1.close();
     });
     const notes: string[] = [];
-    let tellAborted: () => void = () => {};
-    const aborted = new Promise<void>((resolve) => {
-      tellAborted = resolve;
-    });
+    const { promise: aborted, resolve: tellAborted } = deferred();
     const far = new ThreadChannel<Nothing, Asked>(port2, {
       posts: { note: (text) => notes.push(text) },
       calls: {

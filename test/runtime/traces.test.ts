@@ -1,7 +1,4 @@
 /** Goal: starts and real attempts get spans in the right trace, and tracing never affects a run. Method: the real SDK, exporting to memory. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AlwaysOffSampler, ParentBasedSampler } from "@opentelemetry/sdk-trace-node";
 import { defineGraph, defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "raftwork";
@@ -11,6 +8,7 @@ import { TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { calls, MODES, rounds, says } from "../ai/support/sdks.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { inSpan, pathsOf, registerSdk, unregisterSdk } from "../support/spans.ts";
 
@@ -46,8 +44,7 @@ function warnings(lines: readonly LogLine[]): LogLine[] {
 }
 
 async function openReal(options: RuntimeOptions): Promise<WorkflowRuntime> {
-  const dataDir = await mkdtemp(join(tmpdir(), "raftwork-traces-"));
-  onTestFinished(() => rm(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory();
   return WorkflowRuntime.open({ dataDir, logger: recordingLogger([]), ...options });
 }
 

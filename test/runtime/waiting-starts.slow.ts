@@ -2,11 +2,9 @@
  * Goal: runs that wait in a queue take little memory, and a new leader starts the next one without loading the others. Method: a node on a
  * real disk and clock; the heap is measured.
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { heapUsed, openCore } from "./measured-core.ts";
 
 const COUNT = 100_000;
@@ -17,12 +15,8 @@ const HEAP_PER_RUN_MAX = 512;
 
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-queue-"));
-});
-
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
 const queue = defineQueue({ name: "mail", concurrency: 1 });

@@ -8,17 +8,10 @@ import {
   WorkflowContinuedError,
   type WorkflowDefinition,
 } from "raftwork";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
+import { errorOf } from "../support/promises.ts";
 import { IS_SLOW } from "../support/suite.ts";
-import {
-  attempts,
-  errorOf,
-  eventsOf,
-  MODES,
-  openIn,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { attempts, describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const counter = defineWorkflow({ name: "counter", version: 1 }, async (ctx, from: number) => {
   const next = await ctx.step("add", () => from + 1);
@@ -55,77 +48,65 @@ const journal = defineWorkflow(
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "scenario 106: a run continues as new under its id, with memo and attributes, and its handle follows",
-    async () => {
-      await using runtime = await openIn(mode, [counter]);
-      const run = await runtime.startWorkflow(counter, 0, {
-        workflowId: "c-1",
-        memo: { by: "Ada" },
-        attributes: { kind: "test" },
-      });
-      expect(run.runNumber).toBe(1);
-      expect(await run.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
-      expect(await run.describe()).toMatchObject({
-        runNumber: 3,
-        status: "completed",
-        memo: { by: "Ada" },
-        attributes: { kind: "test" },
-      });
-      const first = runtime.getRun(counter, "c-1", { runNumber: 1 });
-      const events = ["RunStart", "Checkpoint step:add#0", "RunContinueAsNew"];
-      expect(await eventsOf(first)).toEqual(events);
-      expect((await first.describe()).status).toBe("continuedAsNew");
-      const continued = await errorOf(first.waitForCompletion());
-      expect(continued).toBeInstanceOf(WorkflowContinuedError);
-      expect(continued).toMatchObject({ code: "ERR_WORKFLOW_CONTINUED", runNumber: 1 });
-      const followed = await first.waitForCompletion({ followContinueAsNew: true });
-      expect(followed).toMatchObject({ next: 3 });
-      const alone = await errorOf(run.waitForCompletion({ followContinueAsNew: false }));
-      expect(alone.code).toBe("ERR_WORKFLOW_CONTINUED");
-    },
-  );
+describeModes(MODES, (mode, test) => {
+  test("scenario 106: a run continues as new under its id, with memo and attributes, and its handle follows", async () => {
+    await using runtime = await openIn(mode, [counter]);
+    const run = await runtime.startWorkflow(counter, 0, {
+      workflowId: "c-1",
+      memo: { by: "Ada" },
+      attributes: { kind: "test" },
+    });
+    expect(run.runNumber).toBe(1);
+    expect(await run.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
+    expect(await run.describe()).toMatchObject({
+      runNumber: 3,
+      status: "completed",
+      memo: { by: "Ada" },
+      attributes: { kind: "test" },
+    });
+    const first = runtime.getRun(counter, "c-1", { runNumber: 1 });
+    const events = ["RunStart", "Checkpoint step:add#0", "RunContinueAsNew"];
+    expect(await eventsOf(first)).toEqual(events);
+    expect((await first.describe()).status).toBe("continuedAsNew");
+    const continued = await errorOf(first.waitForCompletion());
+    expect(continued).toBeInstanceOf(WorkflowContinuedError);
+    expect(continued).toMatchObject({ code: "ERR_WORKFLOW_CONTINUED", runNumber: 1 });
+    const followed = await first.waitForCompletion({ followContinueAsNew: true });
+    expect(followed).toMatchObject({ next: 3 });
+    const alone = await errorOf(run.waitForCompletion({ followContinueAsNew: false }));
+    expect(alone.code).toBe("ERR_WORKFLOW_CONTINUED");
+  });
 
-  scenario(
-    mode,
-    "scenario 107: a long loop across several runs ends with the right count",
-    async () => {
-      const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
-      const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
-        const count = await ctx.replicatedVar("count", from);
-        while (count.value < from + each) await count.set(count.value + 1);
-        return count.value < iterations ? ctx.continueAsNew(count.value) : count.value;
-      });
-      await using runtime = await openIn(mode, [loop]);
-      const run = await runtime.startWorkflow(loop, 0);
-      expect(await run.waitForCompletion()).toBe(iterations);
-      const { runNumber, historyLength } = await run.describe();
-      expect(runNumber).toBe(iterations / each);
-      expect(historyLength).toBeLessThan(each + 5);
-    },
-  );
+  test("scenario 107: a long loop across several runs ends with the right count", async () => {
+    const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
+    const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
+      const count = await ctx.replicatedVar("count", from);
+      while (count.value < from + each) await count.set(count.value + 1);
+      return count.value < iterations ? ctx.continueAsNew(count.value) : count.value;
+    });
+    await using runtime = await openIn(mode, [loop]);
+    const run = await runtime.startWorkflow(loop, 0);
+    expect(await run.waitForCompletion()).toBe(iterations);
+    const { runNumber, historyLength } = await run.describe();
+    expect(runNumber).toBe(iterations / each);
+    expect(historyLength).toBeLessThan(each + 5);
+  });
 
-  scenario(
-    mode,
-    "signals and updates that arrive during continue-as-new are handled once, in order",
-    async () => {
-      await using runtime = await openIn(mode, [journal]);
-      const run = await runtime.startWorkflow(journal, { notes: [], until: 30 });
-      for (const note of upTo(30)) {
-        if (note % 5 === 4) expect(await run.update("add", note)).toBe(note + 1);
-        else await run.signal("note", note);
-      }
-      expect(await run.waitForCompletion()).toEqual(upTo(30));
-      expect((await run.describe()).runNumber).toBeGreaterThan(3);
-      expect(await run.query("notes")).toEqual(upTo(30));
-      const first = runtime.getRun(journal, run.workflowId, { runNumber: 1 });
-      expect((await first.query("notes")).slice(0, 3)).toEqual([0, 1, 2]);
-    },
-  );
+  test("signals and updates that arrive during continue-as-new are handled once, in order", async () => {
+    await using runtime = await openIn(mode, [journal]);
+    const run = await runtime.startWorkflow(journal, { notes: [], until: 30 });
+    for (const note of upTo(30)) {
+      if (note % 5 === 4) expect(await run.update("add", note)).toBe(note + 1);
+      else await run.signal("note", note);
+    }
+    expect(await run.waitForCompletion()).toEqual(upTo(30));
+    expect((await run.describe()).runNumber).toBeGreaterThan(3);
+    expect(await run.query("notes")).toEqual(upTo(30));
+    const first = runtime.getRun(journal, run.workflowId, { runNumber: 1 });
+    expect((await first.query("notes")).slice(0, 3)).toEqual([0, 1, 2]);
+  });
 
-  scenario(mode, "signals from many concurrent senders are all received", async () => {
+  test("signals from many concurrent senders are all received", async () => {
     await using runtime = await openIn(mode, [journal]);
     const run = await runtime.startWorkflow(journal, { notes: [], until: 40 });
     const sent = upTo(40).map((note) =>
@@ -136,7 +117,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(40));
   });
 
-  scenario(mode, "a query sees everything sent before it, across any number of runs", async () => {
+  test("a query sees everything sent before it, across any number of runs", async () => {
     await using runtime = await openIn(mode, [journal]);
     const run = await runtime.startWorkflow(journal, { notes: [], until: 100 });
     await Promise.all(upTo(20).map((note) => run.signal("note", note)));
@@ -145,23 +126,19 @@ describe.each(MODES)("$mode", (mode) => {
     expect((await run.describe()).status).toBe("running");
   });
 
-  scenario(
-    mode,
-    "the handle of an older chain of runs refers to that chain's last run",
-    async () => {
-      await using runtime = await openIn(mode, [counter]);
-      const options = { workflowId: "c", ifClosed: "startNew" } as const;
-      const first = await runtime.startWorkflow(counter, 0, options);
-      expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
-      const second = await runtime.startWorkflow(counter, 1, options);
-      expect(await second.waitForCompletion()).toEqual({ next: 3, runNumber: 5 });
-      expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
-      expect((await first.describe()).runNumber).toBe(3);
-      expect((await errorOf(first.signal("x"))).code).toBe("ERR_RUN_ENDED");
-    },
-  );
+  test("the handle of an older chain of runs refers to that chain's last run", async () => {
+    await using runtime = await openIn(mode, [counter]);
+    const options = { workflowId: "c", ifClosed: "startNew" } as const;
+    const first = await runtime.startWorkflow(counter, 0, options);
+    expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
+    const second = await runtime.startWorkflow(counter, 1, options);
+    expect(await second.waitForCompletion()).toEqual({ next: 3, runNumber: 5 });
+    expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
+    expect((await first.describe()).runNumber).toBe(3);
+    expect((await errorOf(first.signal("x"))).code).toBe("ERR_RUN_ENDED");
+  });
 
-  scenario(mode, "scenario 109: the next run starts after the handlers have finished", async () => {
+  test("scenario 109: the next run starts after the handlers have finished", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, before: string[]) => {
       const seen = [...before];
       ctx.onSignal<string>("work", async (scoped, name) => {
@@ -184,58 +161,50 @@ describe.each(MODES)("$mode", (mode) => {
     expect((await run.describe()).runNumber).toBe(2);
   });
 
-  scenario(
-    mode,
-    "scenario 110: continue-as-new is suggested to a run, which follows the suggestion before its history is full",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, from: number) => {
-        let count = from;
-        while (!ctx.history.continueAsNewSuggested) {
-          await ctx.step("one", () => null);
-          count += 1;
-        }
-        return count < 50 ? ctx.continueAsNew(count) : { count, length: ctx.history.length };
-      });
-      const full = defineWorkflow({ name: "full", version: 1 }, async (ctx) => {
-        for (;;) await ctx.step("one", () => null);
-      });
-      await using runtime = await openIn(mode, [workflow, full], { historyEventsMax: 40 });
-      const run = await runtime.startWorkflow(workflow, 0);
-      expect(await run.waitForCompletion()).toEqual({ count: 57, length: 20 });
-      const error = await errorOf(runtime.runWorkflow(full));
-      expect(error.cause).toMatchObject({ code: "ERR_HISTORY_LIMIT" });
-    },
-  );
+  test("scenario 110: continue-as-new is suggested to a run, which follows the suggestion before its history is full", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, from: number) => {
+      let count = from;
+      while (!ctx.history.continueAsNewSuggested) {
+        await ctx.step("one", () => null);
+        count += 1;
+      }
+      return count < 50 ? ctx.continueAsNew(count) : { count, length: ctx.history.length };
+    });
+    const full = defineWorkflow({ name: "full", version: 1 }, async (ctx) => {
+      for (;;) await ctx.step("one", () => null);
+    });
+    await using runtime = await openIn(mode, [workflow, full], { historyEventsMax: 40 });
+    const run = await runtime.startWorkflow(workflow, 0);
+    expect(await run.waitForCompletion()).toEqual({ count: 57, length: 20 });
+    const error = await errorOf(runtime.runWorkflow(full));
+    expect(error.cause).toMatchObject({ code: "ERR_HISTORY_LIMIT" });
+  });
 
-  scenario(
-    mode,
-    "a run that is cancelled just before it continues as new ends as cancelled, after its cleanup",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, isNext: boolean) => {
-        if (isNext) {
-          await ctx.sleep("1h");
-          return "slept";
-        }
-        try {
-          return await ctx.continueAsNew(true);
-        } finally {
-          await ctx.sleep("10s");
-          await ctx.step("clean up", () => null);
-        }
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const run = await runtime.startWorkflow(workflow, false);
-      await runtime.sleep("1s");
-      await run.cancel({ reason: "enough" });
-      const error = await errorOf(run.waitForCompletion());
-      expect(error.code).toBe("ERR_WORKFLOW_CANCELLED");
-      expect(attempts(runtime, "clean up")).toBe(1);
-      const { runNumber, status } = await run.describe();
-      expect({ runNumber, status }).toEqual({ runNumber: 2, status: "cancelled" });
-    },
-  );
+  test("a run that is cancelled just before it continues as new ends as cancelled, after its cleanup", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, isNext: boolean) => {
+      if (isNext) {
+        await ctx.sleep("1h");
+        return "slept";
+      }
+      try {
+        return await ctx.continueAsNew(true);
+      } finally {
+        await ctx.sleep("10s");
+        await ctx.step("clean up", () => null);
+      }
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow, false);
+    await runtime.sleep("1s");
+    await run.cancel({ reason: "enough" });
+    const error = await errorOf(run.waitForCompletion());
+    expect(error.code).toBe("ERR_WORKFLOW_CANCELLED");
+    expect(attempts(runtime, "clean up")).toBe(1);
+    const { runNumber, status } = await run.describe();
+    expect({ runNumber, status }).toEqual({ runNumber: 2, status: "cancelled" });
+  });
 
-  scenario(mode, "a saga that continues as new runs no compensations", async () => {
+  test("a saga that continues as new runs no compensations", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, isNext: boolean) => {
       if (isNext) return "done";
       return ctx.saga("order", async (saga) => {
@@ -251,7 +220,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect((await eventsOf(first)).map((event) => event.replace(/ .*\//, " "))).toEqual(events);
   });
 
-  scenario(mode, "a run moves to another version by continuing as new", async () => {
+  test("a run moves to another version by continuing as new", async () => {
     const first = defineWorkflow({ name: "w", version: 1 }, async (ctx, text: string) =>
       ctx.continueAsNew(`${text}1`, { version: 2 }),
     );
@@ -263,7 +232,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await runtime.runWorkflow(first, "v")).toBe("v12");
   });
 
-  scenario(mode, "signal-with-start delivers the signal whether or not a run exists", async () => {
+  test("signal-with-start delivers the signal whether or not a run exists", async () => {
     await using runtime = await openIn(mode, [journal]);
     const start = (note: number, signalId?: string): ReturnType<typeof runtime.startWorkflow> =>
       runtime.startWorkflow(
@@ -283,44 +252,40 @@ describe.each(MODES)("$mode", (mode) => {
     expect([next.started, next.runNumber]).toEqual([true, 2]);
   });
 
-  scenario(
-    mode,
-    "a run starts another with a signal, also while the previous run of that id is ending",
-    async () => {
-      const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
-        const seen: unknown[] = [];
-        ctx.onSignal("note", async (scoped, note) => {
-          seen.push(note);
-          // The second signal arrives after the function has returned, while this handler still runs.
-          await scoped.sleep("15s");
-        });
-        await ctx.condition(() => seen.length > 0);
-        return seen;
+  test("a run starts another with a signal, also while the previous run of that id is ending", async () => {
+    const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
+      const seen: unknown[] = [];
+      ctx.onSignal("note", async (scoped, note) => {
+        seen.push(note);
+        // The second signal arrives after the function has returned, while this handler still runs.
+        await scoped.sleep("15s");
       });
-      const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
-        const started: number[] = [];
-        for (const payload of [1, 2, 3]) {
-          const options = { workflowId: "other", signal: { name: "note", payload } };
-          const run = await ctx.startWorkflow(other, undefined, options);
-          started.push(run.runNumber);
-          await ctx.sleep("10s");
-        }
-        return started;
-      });
-      await using runtime = await openIn(mode, [other, sender]);
-      const run = await runtime.startWorkflow(sender);
-      const numbers = await run.waitForCompletion();
-      expect(numbers[0]).toBe(1);
-      const runs = await Promise.all(
-        [...new Set(numbers)].map((runNumber) =>
-          runtime.getRun(other, "other", { runNumber }).waitForCompletion(),
-        ),
-      );
-      expect(runs.flat()).toEqual([1, 2, 3]);
-    },
-  );
+      await ctx.condition(() => seen.length > 0);
+      return seen;
+    });
+    const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
+      const started: number[] = [];
+      for (const payload of [1, 2, 3]) {
+        const options = { workflowId: "other", signal: { name: "note", payload } };
+        const run = await ctx.startWorkflow(other, undefined, options);
+        started.push(run.runNumber);
+        await ctx.sleep("10s");
+      }
+      return started;
+    });
+    await using runtime = await openIn(mode, [other, sender]);
+    const run = await runtime.startWorkflow(sender);
+    const numbers = await run.waitForCompletion();
+    expect(numbers[0]).toBe(1);
+    const runs = await Promise.all(
+      [...new Set(numbers)].map((runNumber) =>
+        runtime.getRun(other, "other", { runNumber }).waitForCompletion(),
+      ),
+    );
+    expect(runs.flat()).toEqual([1, 2, 3]);
+  });
 
-  scenario(mode, "a child that continues as new remains a child of its parent", async () => {
+  test("a child that continues as new remains a child of its parent", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, left: number) => {
       await ctx.step("work", () => null);
       if (left > 0) return ctx.continueAsNew(left - 1);
@@ -336,25 +301,21 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.waitForCompletion()).toEqual([3, "parent"]);
   });
 
-  scenario(
-    mode,
-    "many signal-with-start calls create one run that receives all signals",
-    async () => {
-      await using runtime = await openIn(mode, [journal]);
-      const runs = await Promise.all(
-        upTo(20).map((note) =>
-          runtime.startWorkflow(
-            journal,
-            { notes: [], until: 20 },
-            { workflowId: "j", signal: { name: "note", payload: note } },
-          ),
+  test("many signal-with-start calls create one run that receives all signals", async () => {
+    await using runtime = await openIn(mode, [journal]);
+    const runs = await Promise.all(
+      upTo(20).map((note) =>
+        runtime.startWorkflow(
+          journal,
+          { notes: [], until: 20 },
+          { workflowId: "j", signal: { name: "note", payload: note } },
         ),
-      );
-      expect(runs.filter(({ started }) => started)).toHaveLength(1);
-      const notes = await runtime.getRun(journal, "j").waitForCompletion();
-      expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(20));
-    },
-  );
+      ),
+    );
+    expect(runs.filter(({ started }) => started)).toHaveLength(1);
+    const notes = await runtime.getRun(journal, "j").waitForCompletion();
+    expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(20));
+  });
 });
 
 test("continue-as-new is refused with invalid arguments, and in an update handler", async () => {
@@ -389,7 +350,7 @@ test("continue-as-new is refused with invalid arguments, and in an update handle
   ]);
 });
 
-describe.each(MODES)("children in $mode", (mode) => {
+describeModes(MODES, (mode, test) => {
   const watch = defineWorkflow({ name: "watch", version: 1 }, async (ctx, days: number) => {
     await ctx.sleep("23h");
     return days > 1 ? ctx.continueAsNew(days - 1) : null;
@@ -422,7 +383,7 @@ describe.each(MODES)("children in $mode", (mode) => {
   ] as const;
   for (const { options, days, second, last } of children) {
     const child = `a child of ${days} days with ${JSON.stringify(options)}`;
-    scenario(mode, `continue as new: ${child} is ${second}, and then ${last}`, async () => {
+    test(`continue as new: ${child} is ${second}, and then ${last}`, async () => {
       const shop = shopping(options, days);
       await using runtime = await openIn(mode, [shop, watch]);
       const run = await runtime.startWorkflow(shop, 1, { workflowId: "shop" });
@@ -438,12 +399,10 @@ describe.each(MODES)("children in $mode", (mode) => {
     });
   }
 
-  scenario(mode, "continue as new: keepOnContinueAsNew must be a boolean", async () => {
+  test("continue as new: keepOnContinueAsNew must be a boolean", async () => {
     const shop = shopping({ keepOnContinueAsNew: "yes" as never }, 1);
     await using runtime = await openIn(mode, [shop, watch]);
     const { message } = await errorOf(runtime.runWorkflow(shop, 1));
     expect(message).toContain("ctx.startChild.keepOnContinueAsNew");
   });
 });
-
-scenariosAreWhole();

@@ -1,7 +1,7 @@
 /** Goal: scenarios of deleting and dismissing ended runs. Method: one node and three, in every mode. */
 import { defineWorkflow } from "raftwork";
-import { describe, expect } from "vitest";
-import { CALL_MODES, errorOf, openIn, scenario, scenariosAreWhole, withPostgres } from "./modes.ts";
+import { expect } from "vitest";
+import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
 
 const NOT_FOUND = { code: "ERR_WORKFLOW_NOT_FOUND" };
 const NOT_ENDED = { code: "ERR_RUN_NOT_ENDED" };
@@ -21,8 +21,8 @@ const team = defineWorkflow({ name: "team", version: 1 }, async (ctx) => {
 });
 const firm = defineWorkflow({ name: "firm", version: 1 }, async (ctx) => ctx.runChild(team));
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(mode, "delete: a run is gone from every read, and its fork stays whole", async () => {
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("delete: a run is gone from every read, and its fork stays whole", async () => {
     await using runtime = await openIn(mode, [note, laps]);
     const options = { workflowId: "n", attributes: { customer: "c-7" } };
     const run = await runtime.startWorkflow(note, "wait", options);
@@ -51,29 +51,25 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     });
   });
 
-  scenario(
-    mode,
-    "delete: one run by its number, a chain by its handle, or all of an id",
-    async () => {
-      await using runtime = await openIn(mode, [laps]);
-      const numbers = async () =>
-        (await runtime.listRuns({})).runs
-          .map(({ runNumber }) => runNumber)
-          .toSorted((one, other) => one - other);
-      const options = { workflowId: "l", ifClosed: "startNew" } as const;
-      await runtime.runWorkflow(laps, 2, options);
-      const second = await runtime.startWorkflow(laps, 1, options);
-      await second.waitForCompletion();
-      await runtime.getRun("l", { runNumber: 2 }).delete();
-      expect(await numbers()).toEqual([1, 3, 4, 5]);
-      await second.delete();
-      expect(await numbers()).toEqual([1, 3]);
-      await runtime.getRun("l").delete();
-      expect(await numbers()).toEqual([]);
-    },
-  );
+  test("delete: one run by its number, a chain by its handle, or all of an id", async () => {
+    await using runtime = await openIn(mode, [laps]);
+    const numbers = async () =>
+      (await runtime.listRuns({})).runs
+        .map(({ runNumber }) => runNumber)
+        .toSorted((one, other) => one - other);
+    const options = { workflowId: "l", ifClosed: "startNew" } as const;
+    await runtime.runWorkflow(laps, 2, options);
+    const second = await runtime.startWorkflow(laps, 1, options);
+    await second.waitForCompletion();
+    await runtime.getRun("l", { runNumber: 2 }).delete();
+    expect(await numbers()).toEqual([1, 3, 4, 5]);
+    await second.delete();
+    expect(await numbers()).toEqual([1, 3]);
+    await runtime.getRun("l").delete();
+    expect(await numbers()).toEqual([]);
+  });
 
-  scenario(mode, "delete: children at any depth, unless one of them is open", async () => {
+  test("delete: children at any depth, unless one of them is open", async () => {
     await using runtime = await openIn(mode, [note, laps, team, firm]);
     await Promise.all([
       runtime.runWorkflow(firm, undefined, { workflowId: "firm" }),
@@ -91,38 +87,32 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(left.toSorted()).toEqual(["laps 3", "other 1"]);
   });
 
-  scenario(
-    mode,
-    "dismiss: a failed run needs no attention, and can still be repaired",
-    async () => {
-      await using runtime = await openIn(mode, [note]);
-      const failed = async () => (await runtime.countNeedsLook()).failed;
-      for (const workflowId of ["a", "b", "c", "d"]) {
-        await errorOf(runtime.runWorkflow(note, "bad", { workflowId }));
-      }
-      const open = await runtime.startWorkflow(note, "wait");
-      expect(await errorOf(open.dismiss())).toMatchObject(NOT_ENDED);
-      await runtime.getRun("d").delete();
-      await runtime.getRun("a").dismiss({ reason: "corrupt" });
-      await runtime.getRun("a").dismiss({ reason: "again" });
-      expect(await failed()).toBe(2);
-      expect(await runtime.forEachRun({ needsLook: true }, (run) => run.dismiss())).toMatchObject({
-        done: 2,
-      });
-      await runtime.restart();
-      expect(await failed()).toBe(0);
-      expect(await runtime.getRun("a").describe()).toMatchObject({
-        status: "failed",
-        needsLook: null,
-        rootCause: "Error: corrupt file",
-        dismissal: { reason: "corrupt" },
-      });
-      await errorOf((await runtime.getRun("a").fork()).waitForCompletion());
-      await runtime.getRun("b").delete();
-      await runtime.runWorkflow(note, "good", { workflowId: "c", ifClosed: "startNew" });
-      expect(await failed()).toBe(1);
-    },
-  );
+  test("dismiss: a failed run needs no attention, and can still be repaired", async () => {
+    await using runtime = await openIn(mode, [note]);
+    const failed = async () => (await runtime.countNeedsLook()).failed;
+    for (const workflowId of ["a", "b", "c", "d"]) {
+      await errorOf(runtime.runWorkflow(note, "bad", { workflowId }));
+    }
+    const open = await runtime.startWorkflow(note, "wait");
+    expect(await errorOf(open.dismiss())).toMatchObject(NOT_ENDED);
+    await runtime.getRun("d").delete();
+    await runtime.getRun("a").dismiss({ reason: "corrupt" });
+    await runtime.getRun("a").dismiss({ reason: "again" });
+    expect(await failed()).toBe(2);
+    expect(await runtime.forEachRun({ needsLook: true }, (run) => run.dismiss())).toMatchObject({
+      done: 2,
+    });
+    await runtime.restart();
+    expect(await failed()).toBe(0);
+    expect(await runtime.getRun("a").describe()).toMatchObject({
+      status: "failed",
+      needsLook: null,
+      rootCause: "Error: corrupt file",
+      dismissal: { reason: "corrupt" },
+    });
+    await errorOf((await runtime.getRun("a").fork()).waitForCompletion());
+    await runtime.getRun("b").delete();
+    await runtime.runWorkflow(note, "good", { workflowId: "c", ifClosed: "startNew" });
+    expect(await failed()).toBe(1);
+  });
 });
-
-scenariosAreWhole();

@@ -1,93 +1,76 @@
 /** Goal: scenarios of determinism. Method: one node and three, in every mode that can show them. */
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
+import { deferred } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { CLUSTER_MODES, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { CLUSTER_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
 
-describe.each(CLUSTER_MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "scenario 114: now, random and uuid are the same on replay, and differ in another run",
-    async () => {
-      const seen = new Map<string, Set<string>>();
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const drawn = [ctx.now(), ctx.random(), ctx.uuid()];
-        await ctx.sleep("1h");
-        drawn.push(ctx.now(), ctx.random(), ctx.uuid());
-        const all = seen.get(ctx.workflowId) ?? new Set();
-        seen.set(ctx.workflowId, all.add(JSON.stringify(drawn)));
-        await ctx.waitForSignal("end");
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const runs = [
-        await runtime.startWorkflow(workflow, undefined, { workflowId: "a" }),
-        await runtime.startWorkflow(workflow, undefined, { workflowId: "b" }),
-      ];
-      await runtime.sleep("2h");
-      await runtime.restart();
-      for (const run of runs) {
-        await run.signal("end");
-        await run.waitForCompletion();
-      }
-      const [a = new Set(), b = new Set()] = [seen.get("a"), seen.get("b")];
-      expect([a.size, b.size]).toEqual([1, 1]);
-      expect([...a]).not.toEqual([...b]);
-    },
-  );
+describeModes(CLUSTER_MODES, (mode, test) => {
+  test("scenario 114: now, random and uuid are the same on replay, and differ in another run", async () => {
+    const seen = new Map<string, Set<string>>();
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const drawn = [ctx.now(), ctx.random(), ctx.uuid()];
+      await ctx.sleep("1h");
+      drawn.push(ctx.now(), ctx.random(), ctx.uuid());
+      const all = seen.get(ctx.workflowId) ?? new Set();
+      seen.set(ctx.workflowId, all.add(JSON.stringify(drawn)));
+      await ctx.waitForSignal("end");
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const runs = [
+      await runtime.startWorkflow(workflow, undefined, { workflowId: "a" }),
+      await runtime.startWorkflow(workflow, undefined, { workflowId: "b" }),
+    ];
+    await runtime.sleep("2h");
+    await runtime.restart();
+    for (const run of runs) {
+      await run.signal("end");
+      await run.waitForCompletion();
+    }
+    const [a = new Set(), b = new Set()] = [seen.get("a"), seen.get("b")];
+    expect([a.size, b.size]).toEqual([1, 1]);
+    expect([...a]).not.toEqual([...b]);
+  });
 
-  scenario(
-    mode,
-    "scenario 120: a non-durable await visibly blocks the run, and does not fail it",
-    async () => {
-      // Like a raw fetch or timer, but the test decides when it settles.
-      let comes = (): void => {};
-      const foreign = new Promise<void>((resolve) => {
-        comes = resolve;
-      });
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        await ctx.step("first", () => 1);
-        await foreign;
-        await ctx.step("second", () => 2);
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const blocked = runtime.events.once("runBlocked");
-      const run = await runtime.startWorkflow(workflow);
-      const { error } = await blocked;
-      expect(error).toMatchObject({ code: "ERR_NON_DURABLE_AWAIT" });
-      expect(error.message).toContain("step:first#0");
-      expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
-      // Nothing is thrown into the function; its later calls have no effect.
-      comes();
-      await runtime.sleep("1m");
-      expect(runtime.executions("second")).toBe(0);
-      expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:first#0"]);
-    },
-  );
+  test("scenario 120: a non-durable await visibly blocks the run, and does not fail it", async () => {
+    // Like a raw fetch or timer, but the test decides when it settles.
+    const { promise: foreign, resolve: comes } = deferred();
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      await ctx.step("first", () => 1);
+      await foreign;
+      await ctx.step("second", () => 2);
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const blocked = runtime.events.once("runBlocked");
+    const run = await runtime.startWorkflow(workflow);
+    const { error } = await blocked;
+    expect(error).toMatchObject({ code: "ERR_NON_DURABLE_AWAIT" });
+    expect(error.message).toContain("step:first#0");
+    expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
+    // Nothing is thrown into the function; its later calls have no effect.
+    comes();
+    await runtime.sleep("1m");
+    expect(runtime.executions("second")).toBe(0);
+    expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:first#0"]);
+  });
 
-  scenario(
-    mode,
-    "scenario 120: with nonDurableAwait warn the run continues when the non-durable promise settles",
-    async () => {
-      let comes = (): void => {};
-      const foreign = new Promise<void>((resolve) => {
-        comes = resolve;
-      });
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        await ctx.step("first", () => 1);
-        await foreign;
-        return ctx.step("second", () => 2);
-      });
-      await using runtime = await openIn(mode, [workflow], { nonDurableAwait: "warn" });
-      const run = await runtime.startWorkflow(workflow);
-      await runtime.sleep("1m");
-      expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "operation" });
-      comes();
-      expect(await run.waitForCompletion()).toBe(2);
-    },
-  );
+  test("scenario 120: with nonDurableAwait warn the run continues when the non-durable promise settles", async () => {
+    const { promise: foreign, resolve: comes } = deferred();
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      await ctx.step("first", () => 1);
+      await foreign;
+      return ctx.step("second", () => 2);
+    });
+    await using runtime = await openIn(mode, [workflow], { nonDurableAwait: "warn" });
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1m");
+    expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "operation" });
+    comes();
+    expect(await run.waitForCompletion()).toBe(2);
+  });
 
-  scenario(mode, "scenario 171: a log line is written once, regardless of replays", async () => {
+  test("scenario 171: a log line is written once, regardless of replays", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx.logger.info({}, "began");
       await ctx.step("one", () => 1);
@@ -109,71 +92,59 @@ describe.each(CLUSTER_MODES)("$mode", (mode) => {
     expect(written).toEqual(expected);
   });
 
-  scenario(
-    mode,
-    "scenario 115: a branch on raw Math.random() is detected when the run is replayed after every event",
-    async () => {
-      let isHeads = false;
-      const workflow = defineWorkflow({ name: "coin", version: 1 }, async (ctx) => {
-        isHeads = !isHeads;
-        await ctx.step(isHeads ? "heads" : "tails", () => 1);
-        await ctx.step("after", () => 2);
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const blocked = runtime.events.once("runBlocked");
-      const run = await runtime.startWorkflow(workflow);
-      const { error } = await blocked;
-      expect(error).toMatchObject({ code: "ERR_NON_DETERMINISM" });
-      expect(error.message).toMatch(/expected operation step:(heads|tails)#0 at history index 1/);
-      expect(error.message).toMatch(/the function created \[step:(heads|tails)#0\]/);
-      expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
-    },
-  );
+  test("scenario 115: a branch on raw Math.random() is detected when the run is replayed after every event", async () => {
+    let isHeads = false;
+    const workflow = defineWorkflow({ name: "coin", version: 1 }, async (ctx) => {
+      isHeads = !isHeads;
+      await ctx.step(isHeads ? "heads" : "tails", () => 1);
+      await ctx.step("after", () => 2);
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const blocked = runtime.events.once("runBlocked");
+    const run = await runtime.startWorkflow(workflow);
+    const { error } = await blocked;
+    expect(error).toMatchObject({ code: "ERR_NON_DETERMINISM" });
+    expect(error.message).toMatch(/expected operation step:(heads|tails)#0 at history index 1/);
+    expect(error.message).toMatch(/the function created \[step:(heads|tails)#0\]/);
+    expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
+  });
 
-  scenario(
-    mode,
-    "scenario 121: a step that mutates the function's variables is detected as a result mismatch",
-    async () => {
-      const workflow = defineWorkflow({ name: "closure", version: 1 }, async (ctx) => {
-        let written = 0;
-        await ctx.step("writes", () => {
-          written += 1;
-        });
-        await ctx.step("after", () => 2);
-        return written;
+  test("scenario 121: a step that mutates the function's variables is detected as a result mismatch", async () => {
+    const workflow = defineWorkflow({ name: "closure", version: 1 }, async (ctx) => {
+      let written = 0;
+      await ctx.step("writes", () => {
+        written += 1;
       });
-      await using runtime = await openIn(mode, [workflow]);
-      const found: unknown[] = [];
-      runtime.events.on("determinismMismatch", ({ key }) => found.push(key));
-      runtime.events.on("runBlocked", ({ error }) => found.push(error.name));
-      const written = await runtime.runWorkflow(workflow);
-      await runtime.sleep("1m");
-      // The live function sees what its step wrote. A replay runs no step and gets a different result, as a follower does.
-      // On PostgreSQL the step runs on a follower, so the leader's function does not see the write.
-      expect(written).toBe(mode.replay === "always" || mode.cluster?.log === "postgres" ? 0 : 1);
-      expect(found).toEqual(mode.name === "M5" ? ["result"] : []);
-    },
-  );
+      await ctx.step("after", () => 2);
+      return written;
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const found: unknown[] = [];
+    runtime.events.on("determinismMismatch", ({ key }) => found.push(key));
+    runtime.events.on("runBlocked", ({ error }) => found.push(error.name));
+    const written = await runtime.runWorkflow(workflow);
+    await runtime.sleep("1m");
+    // The live function sees what its step wrote. A replay runs no step and gets a different result, as a follower does.
+    // On PostgreSQL the step runs on a follower, so the leader's function does not see the write.
+    expect(written).toBe(mode.replay === "always" || mode.cluster?.log === "postgres" ? 0 : 1);
+    expect(found).toEqual(mode.name === "M5" ? ["result"] : []);
+  });
 
-  scenario(
-    mode,
-    "scenario 123: state that two runs share outside the function is detected by replay",
-    async () => {
-      const shared: string[] = [];
-      const workflow = defineWorkflow({ name: "shared", version: 1 }, async (ctx, name: string) => {
-        shared.push(name);
-        await ctx.step(`${shared.length}`, () => 1);
-        await ctx.step("after", () => 2);
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const blocked: string[] = [];
-      runtime.events.on("runBlocked", ({ workflowId }) => blocked.push(workflowId));
-      for (const name of ["a", "b"])
-        await runtime.startWorkflow(workflow, name, { workflowId: name });
-      await runtime.sleep("1m");
-      expect(blocked.sort()).toEqual(mode.replay === "always" ? ["a", "b"] : []);
-    },
-  );
+  test("scenario 123: state that two runs share outside the function is detected by replay", async () => {
+    const shared: string[] = [];
+    const workflow = defineWorkflow({ name: "shared", version: 1 }, async (ctx, name: string) => {
+      shared.push(name);
+      await ctx.step(`${shared.length}`, () => 1);
+      await ctx.step("after", () => 2);
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const blocked: string[] = [];
+    runtime.events.on("runBlocked", ({ workflowId }) => blocked.push(workflowId));
+    for (const name of ["a", "b"])
+      await runtime.startWorkflow(workflow, name, { workflowId: name });
+    await runtime.sleep("1m");
+    expect(blocked.sort()).toEqual(mode.replay === "always" ? ["a", "b"] : []);
+  });
 });
 
 test("a deployment whose code diverges blocks its runs; a fixed one replays and resumes them", async () => {
@@ -215,5 +186,3 @@ test("a value that is computed differently on replay is reported, and the commit
     else expect(mismatches[0]).toEqual({ key: "var:state#0", path: ".items[0].price" });
   }
 });
-
-scenariosAreWhole();

@@ -1,17 +1,9 @@
 /** Goal: exclusive handlers run one at a time, and lose no message. Method: accounts whose handlers read, await and write. */
 import { defineGraph, defineWorkflow, query, signal, update } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { IS_FULL, IS_SLOW } from "../support/suite.ts";
-import {
-  CALL_MODES,
-  errorOf,
-  eventsOf,
-  openIn,
-  scenario,
-  scenariosAreWhole,
-  withPostgres,
-} from "./modes.ts";
+import { CALL_MODES, describeModes, errorOf, eventsOf, openIn, withPostgres } from "./modes.ts";
 
 interface State {
   balance: number;
@@ -62,8 +54,8 @@ const account = defineWorkflow(
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 const codeOf = (error: { code: string }): string => error.code;
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(mode, "signals and updates take turns, and the run ends after the last", async () => {
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("signals and updates take turns, and the run ends after the last", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account, EMPTY);
     await run.signal("deposit", 1);
@@ -76,24 +68,20 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(await second.result()).toBe(3);
   });
 
-  scenario(
-    mode,
-    "a validator sees all earlier handlers, and an error passes the turn",
-    async () => {
-      await using runtime = await openIn(mode, [account]);
-      const run = await runtime.startWorkflow(account, EMPTY);
-      const before = await eventsOf(run);
-      expect(await errorOf(run.update("book", -1))).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
-      expect(await eventsOf(run)).toEqual(before);
-      const started = [];
-      for (const input of [100, 0, -80, -80, -20])
-        started.push(await run.startUpdate("book", { input }));
-      const results = await Promise.all(started.map((one) => one.result().catch(codeOf)));
-      expect(results).toEqual([100, "ERR_UPDATE_FAILED", 20, "ERR_UPDATE_REFUSED", 0]);
-    },
-  );
+  test("a validator sees all earlier handlers, and an error passes the turn", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, EMPTY);
+    const before = await eventsOf(run);
+    expect(await errorOf(run.update("book", -1))).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
+    expect(await eventsOf(run)).toEqual(before);
+    const started = [];
+    for (const input of [100, 0, -80, -80, -20])
+      started.push(await run.startUpdate("book", { input }));
+    const results = await Promise.all(started.map((one) => one.result().catch(codeOf)));
+    expect(results).toEqual([100, "ERR_UPDATE_FAILED", 20, "ERR_UPDATE_REFUSED", 0]);
+  });
 
-  scenario(mode, "waiting messages go to the next run in order", async () => {
+  test("waiting messages go to the next run in order", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account, EMPTY, { startDelay: "1m" });
     await run.signal("deposit", 1);
@@ -107,7 +95,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect((await run.describe()).runNumber).toBe(2);
   });
 
-  scenario(mode, "a cancellation answers the waiting updates", async () => {
+  test("a cancellation answers the waiting updates", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account, EMPTY);
     await run.pause();
@@ -122,26 +110,18 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   // A replay after every event takes quadratic time.
   const isLarge = IS_FULL ? mode.replay !== "always" : IS_SLOW && mode.name === "M1";
   const count = isLarge ? 1000 : 30;
-  scenario(
-    mode,
-    "concurrent top-ups over several continuations give the exact balance",
-    async () => {
-      await using runtime = await openIn(mode, [account], { historyEventsMax: count * 2 });
-      const run = await runtime.startWorkflow(account, { ...EMPTY, bookingMs: 100 });
-      const balances = await Promise.all(upTo(count).map(() => run.update("book", 10)));
-      expect(balances.toSorted((one, other) => one - other)).toEqual(
-        upTo(count).map((n) => n * 10),
-      );
-      expect((await run.query("state")).balance).toBe(count * 10);
-      const { runNumber } = await run.describe();
-      expect(runNumber).toBeGreaterThan(3);
-      // Half of the history is backlog. That must not make each run continue after one message.
-      expect(runNumber).toBeLessThan(10);
-    },
-  );
+  test("concurrent top-ups over several continuations give the exact balance", async () => {
+    await using runtime = await openIn(mode, [account], { historyEventsMax: count * 2 });
+    const run = await runtime.startWorkflow(account, { ...EMPTY, bookingMs: 100 });
+    const balances = await Promise.all(upTo(count).map(() => run.update("book", 10)));
+    expect(balances.toSorted((one, other) => one - other)).toEqual(upTo(count).map((n) => n * 10));
+    expect((await run.query("state")).balance).toBe(count * 10);
+    const { runNumber } = await run.describe();
+    expect(runNumber).toBeGreaterThan(3);
+    // Half of the history is backlog. That must not make each run continue after one message.
+    expect(runNumber).toBeLessThan(10);
+  });
 });
-
-scenariosAreWhole();
 
 test("under a steady stream of signals the run continues, and keeps their order", async () => {
   await using runtime = await TestRuntime.open({ workflows: [account], historyEventsMax: 100 });

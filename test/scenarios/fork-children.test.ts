@@ -1,14 +1,8 @@
 /** Goal: a fork takes over the children that were open when its run ended. Method: one node and three, in every mode. */
 import { type ChildOptions, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
-import { describe, expect } from "vitest";
-import {
-  errorOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 /** Returns the payload of the signal "go" and the number of its parent. Cleaning up takes an hour. */
 const mail = defineWorkflow({ name: "mail", version: 1 }, async (ctx, to: string) => {
@@ -43,7 +37,7 @@ async function statusesOf(runtime: ScenarioRuntime, workflowName: string): Promi
   return runs.toSorted((one, other) => one.runNumber - other.runNumber).map(({ status }) => status);
 }
 
-describe.each(MODES)("$mode", (mode) => {
+describeModes(MODES, (mode, test) => {
   const closings = [
     { policy: "terminate", after: "0s", result: "ada sent 2", runs: ["terminated", "completed"] },
     { policy: "cancel", after: "0s", result: "ada sent 2", runs: ["cancelled", "completed"] },
@@ -51,7 +45,7 @@ describe.each(MODES)("$mode", (mode) => {
     { policy: "abandon", after: "2h", result: "ada sent 1", runs: ["completed"] },
   ] as const;
   for (const { policy, after, result, runs } of closings) {
-    scenario(mode, `fork: takes over a child with ${policy}, after ${after}`, async () => {
+    test(`fork: takes over a child with ${policy}, after ${after}`, async () => {
       const options = { parentClosePolicy: policy };
       await using runtime = await openIn(mode, [selling(false, options), mail]);
       await failSale(runtime);
@@ -66,7 +60,7 @@ describe.each(MODES)("$mode", (mode) => {
     });
   }
 
-  scenario(mode, "fork: receives the end of a child that has ended meanwhile", async () => {
+  test("fork: receives the end of a child that has ended meanwhile", async () => {
     const sale = (isMended: boolean): WorkflowDefinition<undefined, unknown[]> =>
       defineWorkflow({ name: "sale", version: 1 }, async (ctx, _input: undefined) => {
         const start = (workflowId: string) =>
@@ -91,7 +85,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await runtime.countRuns({ workflowName: "mail" })).toBe(3);
   });
 
-  scenario(mode, "fork: a fork that fails again closes its child, and is forked too", async () => {
+  test("fork: a fork that fails again closes its child, and is forked too", async () => {
     await using runtime = await openIn(mode, [selling(false, {}), mail]);
     await failSale(runtime);
     await errorOf((await runtime.getRun("sale").fork()).waitForCompletion());
@@ -101,7 +95,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "terminated", "completed"]);
   });
 
-  scenario(mode, "fork: restarts a child that was cancelled with its parent", async () => {
+  test("fork: restarts a child that was cancelled with its parent", async () => {
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) =>
       ctx.runChild(mail, "ada", { workflowId: "mail" }),
     );
@@ -116,7 +110,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await fork.waitForCompletion()).toBe("ada again 2");
   });
 
-  scenario(mode, "fork: does not restart a child that a cancelled scope abandoned", async () => {
+  test("fork: does not restart a child that a cancelled scope abandoned", async () => {
     let isMended = false;
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
       await ctx
@@ -138,7 +132,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
   });
 
-  scenario(mode, "fork: a queued fork restarts its child when it is admitted", async () => {
+  test("fork: a queued fork restarts its child when it is admitted", async () => {
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const sale = defineWorkflow({ name: "sale", version: 1, queue }, async (ctx) =>
       ctx.runChild(mail, "ada", { workflowId: "mail" }),
@@ -157,7 +151,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await fork.waitForCompletion()).toBe("ada late 2");
   });
 
-  scenario(mode, "fork: handles of copied starts keep their generated workflow ids", async () => {
+  test("fork: handles of copied starts keep their generated workflow ids", async () => {
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
       const other = await ctx.startWorkflow(mail, "ada");
       const noted = await ctx.step("note", () => other.workflowId);
@@ -171,5 +165,3 @@ describe.each(MODES)("$mode", (mode) => {
     }
   });
 });
-
-scenariosAreWhole();

@@ -9,16 +9,9 @@ import {
   type StepContext,
   type WorkflowContext,
 } from "raftwork";
-import { describe, expect } from "vitest";
-import {
-  errorOf,
-  MODES,
-  type Mode,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, type Mode, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
@@ -105,24 +98,20 @@ function order(
 
 const REPAIRED = "check charge mail refund charge ship";
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "fork: charges a refunded order again, and keeps what was not undone",
-    async () => {
-      const ledger = new Ledger("ship");
-      await using runtime = await started(
-        mode,
-        flow((ctx) => order(ctx, ledger)),
-      );
-      await errorOf(runtime.getRun("w").waitForCompletion());
-      await runtime.getRun("w").fork();
-      expect(await repaired(runtime, ledger)).toBe("ship");
-      expect(ledger.text).toBe("check charge mail refund charge refund charge ship");
-    },
-  );
+describeModes(MODES, (mode, test) => {
+  test("fork: charges a refunded order again, and keeps what was not undone", async () => {
+    const ledger = new Ledger("ship");
+    await using runtime = await started(
+      mode,
+      flow((ctx) => order(ctx, ledger)),
+    );
+    await errorOf(runtime.getRun("w").waitForCompletion());
+    await runtime.getRun("w").fork();
+    expect(await repaired(runtime, ledger)).toBe("ship");
+    expect(ledger.text).toBe("check charge mail refund charge refund charge ship");
+  });
 
-  scenario(mode, "fork: charges a cancelled order again", async () => {
+  test("fork: charges a cancelled order again", async () => {
     const ledger = new Ledger();
     await using runtime = await started(
       mode,
@@ -134,7 +123,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe(REPAIRED);
   });
 
-  scenario(mode, "fork: charges again after the saga's own code threw", async () => {
+  test("fork: charges again after the saga's own code threw", async () => {
     const ledger = new Ledger("code");
     const check = (): void => {
       if (ledger.broken.has("code")) throw new Error("a bug");
@@ -147,7 +136,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe(REPAIRED);
   });
 
-  scenario(mode, "fork: charges again after the function replaced the saga's error", async () => {
+  test("fork: charges again after the function replaced the saga's error", async () => {
     const ledger = new Ledger("ship");
     const replace = (): never => {
       throw new Error("no order");
@@ -160,7 +149,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe(REPAIRED);
   });
 
-  scenario(mode, "fork: charges again after a scope around the saga timed out", async () => {
+  test("fork: charges again after a scope around the saga timed out", async () => {
     const ledger = new Ledger();
     const wait = (saga: WorkflowContext): Promise<unknown> => saga.waitForSignal("go");
     await using runtime = await started(
@@ -174,7 +163,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe(REPAIRED);
   });
 
-  scenario(mode, "fork: a graph runs its undone nodes again, and no others", async () => {
+  test("fork: a graph runs its undone nodes again, and no others", async () => {
     const ledger = new Ledger("ship");
     const node = (name: string, nextNodes: { nodeName: string }[]) => ({
       execute: (step: StepContext) => {
@@ -202,62 +191,54 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("charge mail refund charge ship");
   });
 
-  scenario(
-    mode,
-    "fork: finishes a failed compensation, and the next fork starts the saga again",
-    async () => {
+  test("fork: finishes a failed compensation, and the next fork starts the saga again", async () => {
+    const ledger = new Ledger("ship", "refund");
+    const workflow = flow((ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("hold", ledger.step("hold"), { compensate: ledger.undo("release") });
+        await saga.step("charge", ledger.step("charge"), {
+          ...ONCE,
+          compensate: ledger.undo("refund"),
+        });
+        await saga.step("ship", ledger.step("ship"), ONCE);
+      }),
+    );
+    await using runtime = await started(mode, workflow);
+    expect(await errorOf(repaired(runtime, ledger))).toMatchObject({
+      cause: { code: "ERR_STEP_FAILED" },
+    });
+    expect(ledger.text).toBe("hold charge release refund");
+    await repaired(runtime, ledger);
+    expect(ledger.text).toBe("hold charge release refund hold charge ship");
+  });
+
+  for (const next of ["ships", "returns"]) {
+    test(`fork: while it finishes a compensation, a refunded saga beside it never ${next}`, async () => {
       const ledger = new Ledger("ship", "refund");
+      const other = (ctx: WorkflowContext): Promise<void> =>
+        ctx.saga("other", async (saga) => {
+          await saga.step("book", ledger.step("book"), { compensate: ledger.undo("unbook") });
+          await saga.step("pack", () => runtime.sleep("10s"), { compensate: () => {} });
+          if (next === "ships") await saga.step("send", ledger.step("send"));
+        });
       const workflow = flow((ctx) =>
-        ctx.saga("order", async (saga) => {
-          await saga.step("hold", ledger.step("hold"), { compensate: ledger.undo("release") });
-          await saga.step("charge", ledger.step("charge"), {
-            ...ONCE,
-            compensate: ledger.undo("refund"),
-          });
-          await saga.step("ship", ledger.step("ship"), ONCE);
-        }),
+        Promise.all([
+          order(ctx, ledger, (saga) => saga.sleep("5s")),
+          other(ctx).then(() => ctx.step("confirm", ledger.step("confirm"))),
+        ]),
       );
-      await using runtime = await started(mode, workflow);
+      await using runtime = await openIn(mode, [workflow]);
+      await runtime.startWorkflow("w", undefined, { workflowId: "w" });
       expect(await errorOf(repaired(runtime, ledger))).toMatchObject({
         cause: { code: "ERR_STEP_FAILED" },
       });
-      expect(ledger.text).toBe("hold charge release refund");
+      expect(ledger.text).toMatch(/mail unbook refund$/);
       await repaired(runtime, ledger);
-      expect(ledger.text).toBe("hold charge release refund hold charge ship");
-    },
-  );
-
-  for (const next of ["ships", "returns"]) {
-    scenario(
-      mode,
-      `fork: while it finishes a compensation, a refunded saga beside it never ${next}`,
-      async () => {
-        const ledger = new Ledger("ship", "refund");
-        const other = (ctx: WorkflowContext): Promise<void> =>
-          ctx.saga("other", async (saga) => {
-            await saga.step("book", ledger.step("book"), { compensate: ledger.undo("unbook") });
-            await saga.step("pack", () => runtime.sleep("10s"), { compensate: () => {} });
-            if (next === "ships") await saga.step("send", ledger.step("send"));
-          });
-        const workflow = flow((ctx) =>
-          Promise.all([
-            order(ctx, ledger, (saga) => saga.sleep("5s")),
-            other(ctx).then(() => ctx.step("confirm", ledger.step("confirm"))),
-          ]),
-        );
-        await using runtime = await openIn(mode, [workflow]);
-        await runtime.startWorkflow("w", undefined, { workflowId: "w" });
-        expect(await errorOf(repaired(runtime, ledger))).toMatchObject({
-          cause: { code: "ERR_STEP_FAILED" },
-        });
-        expect(ledger.text).toMatch(/mail unbook refund$/);
-        await repaired(runtime, ledger);
-        expect(ledger.text).toMatch(/unbook refund (charge book|book charge) .*confirm/);
-      },
-    );
+      expect(ledger.text).toMatch(/unbook refund (charge book|book charge) .*confirm/);
+    });
   }
 
-  scenario(mode, "fork: a saga that was undone and caught stays undone", async () => {
+  test("fork: a saga that was undone and caught stays undone", async () => {
     const ledger = new Ledger("ship", "close");
     const workflow = flow((ctx) =>
       ctx.saga("day", async (day) => {
@@ -271,90 +252,78 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("open check charge mail refund apologize shut open close");
   });
 
-  scenario(
-    mode,
-    "fork: an added compensation stands for a step, and is refused if it may be any of several",
-    async () => {
-      for (const steps of [["charge"], ["mail", "charge"]]) {
-        const ledger = new Ledger("ship");
-        const workflow = flow((ctx) =>
-          ctx.saga("order", async (saga) => {
-            saga.addCompensation("refund", (step) => ledger.write("refund", step));
-            for (const name of [...steps, "ship"]) await saga.step(name, ledger.step(name), ONCE);
-          }),
-        );
-        await using runtime = await started(mode, workflow);
-        if (steps.length === 1) await repaired(runtime, ledger);
-        else {
-          const refusal = await errorOf(repaired(runtime, ledger));
-          expect([refusal.code, refusal.message]).toEqual([
-            "ERR_FORK_REFUSED",
-            expect.stringContaining("`from`"),
-          ]);
-          await (
-            await runtime.getRun("w").fork({ from: "order#0/step:charge#0" })
-          ).waitForCompletion();
-        }
-        expect(ledger.text).toBe(`${steps.join(" ")} refund charge ship`);
+  test("fork: an added compensation stands for a step, and is refused if it may be any of several", async () => {
+    for (const steps of [["charge"], ["mail", "charge"]]) {
+      const ledger = new Ledger("ship");
+      const workflow = flow((ctx) =>
+        ctx.saga("order", async (saga) => {
+          saga.addCompensation("refund", (step) => ledger.write("refund", step));
+          for (const name of [...steps, "ship"]) await saga.step(name, ledger.step(name), ONCE);
+        }),
+      );
+      await using runtime = await started(mode, workflow);
+      if (steps.length === 1) await repaired(runtime, ledger);
+      else {
+        const refusal = await errorOf(repaired(runtime, ledger));
+        expect([refusal.code, refusal.message]).toEqual([
+          "ERR_FORK_REFUSED",
+          expect.stringContaining("`from`"),
+        ]);
+        await (
+          await runtime.getRun("w").fork({ from: "order#0/step:charge#0" })
+        ).waitForCompletion();
       }
-    },
-  );
+      expect(ledger.text).toBe(`${steps.join(" ")} refund charge ship`);
+    }
+  });
 
-  scenario(
-    mode,
-    "fork: keeps steps, signals to others and children that succeeded after the failure",
-    async () => {
-      const ledger = new Ledger("ada");
-      const child = flow((ctx) => ctx.step("cleo", ledger.step("cleo")), "child");
-      const audit = flow(async (ctx) => {
-        ctx.onSignal("paid", (scoped) => scoped.step("audit", ledger.step("audit")).then(() => {}));
-        await ctx.sleep("30d");
-      }, "audit");
-      const workflow = flow(async (ctx) => {
-        const later = ctx.scope("later", async (scoped) => {
-          await scoped.sleep("1m");
-          const bob = await scoped.step("bob", ledger.step("bob"));
-          const cleo = await scoped.startChild(child, undefined);
-          const paid = [bob, await cleo.waitForCompletion()];
-          await scoped.getRun("audit").signal("paid");
-          await scoped.sleep("1m");
-          return paid;
-        });
-        const ada = ctx.step("ada", ledger.step("ada"), ONCE);
-        await Promise.allSettled([ada, later]);
-        return [await ada, await later];
+  test("fork: keeps steps, signals to others and children that succeeded after the failure", async () => {
+    const ledger = new Ledger("ada");
+    const child = flow((ctx) => ctx.step("cleo", ledger.step("cleo")), "child");
+    const audit = flow(async (ctx) => {
+      ctx.onSignal("paid", (scoped) => scoped.step("audit", ledger.step("audit")).then(() => {}));
+      await ctx.sleep("30d");
+    }, "audit");
+    const workflow = flow(async (ctx) => {
+      const later = ctx.scope("later", async (scoped) => {
+        await scoped.sleep("1m");
+        const bob = await scoped.step("bob", ledger.step("bob"));
+        const cleo = await scoped.startChild(child, undefined);
+        const paid = [bob, await cleo.waitForCompletion()];
+        await scoped.getRun("audit").signal("paid");
+        await scoped.sleep("1m");
+        return paid;
       });
-      await using runtime = await started(mode, workflow, child, audit);
-      await runtime.startWorkflow("audit", undefined, { workflowId: "audit" });
-      expect(await repaired(runtime, ledger)).toEqual(["ada", ["bob", "cleo"]]);
-      await runtime.sleep("1m");
-      expect(ledger.text).toBe("bob cleo audit ada");
-    },
-  );
+      const ada = ctx.step("ada", ledger.step("ada"), ONCE);
+      await Promise.allSettled([ada, later]);
+      return [await ada, await later];
+    });
+    await using runtime = await started(mode, workflow, child, audit);
+    await runtime.startWorkflow("audit", undefined, { workflowId: "audit" });
+    expect(await repaired(runtime, ledger)).toEqual(["ada", ["bob", "cleo"]]);
+    await runtime.sleep("1m");
+    expect(ledger.text).toBe("bob cleo audit ada");
+  });
 
   for (const name of ["booking", "refund"]) {
-    scenario(
-      mode,
-      `fork: only a compensation with a child's name stands for it: ${name}`,
-      async () => {
-        const ledger = new Ledger("ship");
-        const child = flow((ctx) => ctx.step("book", ledger.step("book")), "booking");
-        const trip = flow((ctx) =>
-          ctx.saga("trip", async (saga) => {
-            await saga.runChild(child, undefined);
-            saga.addCompensation(name, (step) => ledger.write("unbook", step));
-            await saga.step("ship", ledger.step("ship"), ONCE);
-          }),
-        );
-        await using runtime = await started(mode, trip, child);
-        if (name === "refund") return await expectRefusal(runtime, /what the compensations/);
-        await repaired(runtime, ledger);
-        expect(ledger.text).toBe("book unbook book ship");
-      },
-    );
+    test(`fork: only a compensation with a child's name stands for it: ${name}`, async () => {
+      const ledger = new Ledger("ship");
+      const child = flow((ctx) => ctx.step("book", ledger.step("book")), "booking");
+      const trip = flow((ctx) =>
+        ctx.saga("trip", async (saga) => {
+          await saga.runChild(child, undefined);
+          saga.addCompensation(name, (step) => ledger.write("unbook", step));
+          await saga.step("ship", ledger.step("ship"), ONCE);
+        }),
+      );
+      await using runtime = await started(mode, trip, child);
+      if (name === "refund") return await expectRefusal(runtime, /what the compensations/);
+      await repaired(runtime, ledger);
+      expect(ledger.text).toBe("book unbook book ship");
+    });
   }
 
-  scenario(mode, "fork: with from, everything after that point runs again", async () => {
+  test("fork: with from, everything after that point runs again", async () => {
     const ledger = new Ledger("ship");
     await using runtime = await started(
       mode,
@@ -366,31 +335,27 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("check charge mail refund charge mail ship");
   });
 
-  scenario(
-    mode,
-    "fork: is refused if it would drop a signal that a kept step followed",
-    async () => {
-      const ledger = new Ledger("ship");
-      const handle = async (saga: WorkflowContext): Promise<void> => {
-        await saga.waitForSignal("note");
-        await saga.step("note", ledger.step("note"));
-      };
-      await using runtime = await started(
-        mode,
-        flow((ctx) => order(ctx, ledger, handle)),
-      );
-      await runtime.sleep("1m");
-      await runtime.getRun("w").signal("note");
-      await errorOf(runtime.getRun("w").waitForCompletion());
-      expect(await errorOf(runtime.getRun("w").fork({ keepSignals: false }))).toMatchObject({
-        code: "ERR_FORK_REFUSED",
-      });
-      await repaired(runtime, ledger);
-      expect(ledger.text).toBe("check charge mail note refund charge ship");
-    },
-  );
+  test("fork: is refused if it would drop a signal that a kept step followed", async () => {
+    const ledger = new Ledger("ship");
+    const handle = async (saga: WorkflowContext): Promise<void> => {
+      await saga.waitForSignal("note");
+      await saga.step("note", ledger.step("note"));
+    };
+    await using runtime = await started(
+      mode,
+      flow((ctx) => order(ctx, ledger, handle)),
+    );
+    await runtime.sleep("1m");
+    await runtime.getRun("w").signal("note");
+    await errorOf(runtime.getRun("w").waitForCompletion());
+    expect(await errorOf(runtime.getRun("w").fork({ keepSignals: false }))).toMatchObject({
+      code: "ERR_FORK_REFUSED",
+    });
+    await repaired(runtime, ledger);
+    expect(ledger.text).toBe("check charge mail note refund charge ship");
+  });
 
-  scenario(mode, "fork: adopts a child that the run started after the fork point", async () => {
+  test("fork: adopts a child that the run started after the fork point", async () => {
     const ledger = new Ledger("ship");
     const child = flow(async (ctx) => {
       await ctx.step("pack", ledger.step("pack"));
@@ -415,44 +380,40 @@ describe.each(MODES)("$mode", (mode) => {
   });
 
   for (const children of ["restart", "resume"] as const) {
-    scenario(
-      mode,
-      `fork: ${children} of a failed child, its child, and a terminated sibling`,
-      async () => {
-        const ledger = new Ledger("ship");
-        const resultOf = async (ctx: WorkflowContext, name: string): Promise<unknown> =>
-          (await ctx.startChild(name, undefined)).waitForCompletion();
-        const parcel = flow(async (ctx) => {
-          await ctx.sleep("1m");
-          await ctx.step("charge", ledger.step("charge"));
-          return ctx.step("ship", ledger.step("ship"), ONCE);
-        }, "parcel");
-        const letter = flow(async (ctx) => {
-          await ctx.step("stamp", ledger.step("stamp"));
-          await ctx.sleep("1h");
-          return ctx.step("post", ledger.step("post"));
-        }, "letter");
-        const middle = flow((ctx) => resultOf(ctx, "parcel"), "middle");
-        const workflow = flow((ctx) =>
-          Promise.all([resultOf(ctx, "middle"), resultOf(ctx, "letter")]),
-        );
-        await using runtime = await started(mode, workflow, middle, parcel, letter);
-        const isResumed = children === "resume";
-        await errorOf(runtime.getRun("w").waitForCompletion());
-        // The first repair fails in the same way.
-        if (isResumed) await runtime.getRun("w").fork({ children });
-        expect(await repaired(runtime, ledger, isResumed ? { children } : undefined)).toEqual([
-          "ship",
-          "post",
-        ]);
-        expect(ledger.text).toBe(
-          isResumed ? "stamp charge ship post" : "stamp charge stamp charge ship post",
-        );
-      },
-    );
+    test(`fork: ${children} of a failed child, its child, and a terminated sibling`, async () => {
+      const ledger = new Ledger("ship");
+      const resultOf = async (ctx: WorkflowContext, name: string): Promise<unknown> =>
+        (await ctx.startChild(name, undefined)).waitForCompletion();
+      const parcel = flow(async (ctx) => {
+        await ctx.sleep("1m");
+        await ctx.step("charge", ledger.step("charge"));
+        return ctx.step("ship", ledger.step("ship"), ONCE);
+      }, "parcel");
+      const letter = flow(async (ctx) => {
+        await ctx.step("stamp", ledger.step("stamp"));
+        await ctx.sleep("1h");
+        return ctx.step("post", ledger.step("post"));
+      }, "letter");
+      const middle = flow((ctx) => resultOf(ctx, "parcel"), "middle");
+      const workflow = flow((ctx) =>
+        Promise.all([resultOf(ctx, "middle"), resultOf(ctx, "letter")]),
+      );
+      await using runtime = await started(mode, workflow, middle, parcel, letter);
+      const isResumed = children === "resume";
+      await errorOf(runtime.getRun("w").waitForCompletion());
+      // The first repair fails in the same way.
+      if (isResumed) await runtime.getRun("w").fork({ children });
+      expect(await repaired(runtime, ledger, isResumed ? { children } : undefined)).toEqual([
+        "ship",
+        "post",
+      ]);
+      expect(ledger.text).toBe(
+        isResumed ? "stamp charge ship post" : "stamp charge stamp charge ship post",
+      );
+    });
   }
 
-  scenario(mode, "fork: a link of the old run settles the promise, once", async () => {
+  test("fork: a link of the old run settles the promise, once", async () => {
     const links: string[] = [];
     const workflow = flow(async (ctx) => {
       const { id, value } = ctx.promise("approval");
@@ -477,7 +438,7 @@ describe.each(MODES)("$mode", (mode) => {
     }
   });
 
-  scenario(mode, "fork: keeps a settlement that came after the fork point", async () => {
+  test("fork: keeps a settlement that came after the fork point", async () => {
     const ledger = new Ledger("ship");
     const links: string[] = [];
     const approve = async (saga: WorkflowContext): Promise<void> => {
@@ -495,7 +456,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe(REPAIRED);
   });
 
-  scenario(mode, "the compensation of a step that failed does not stand for another", async () => {
+  test("the compensation of a step that failed does not stand for another", async () => {
     const ledger = new Ledger("charge");
     await using runtime = await started(
       mode,
@@ -511,7 +472,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("mail void charge");
   });
 
-  scenario(mode, "fork: a run is not repaired twice", async () => {
+  test("fork: a run is not repaired twice", async () => {
     const ledger = new Ledger("pay");
     await using runtime = await started(
       mode,
@@ -531,7 +492,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("pay");
   });
 
-  scenario(mode, "fork: of two at the same time, one starts", async () => {
+  test("fork: of two at the same time, one starts", async () => {
     const ledger = new Ledger("pay");
     await using runtime = await started(
       mode,
@@ -546,7 +507,7 @@ describe.each(MODES)("$mode", (mode) => {
   });
 
   for (const children of ["restart", "resume"] as const) {
-    scenario(mode, `fork: with ${children}, receives the result of a repaired child`, async () => {
+    test(`fork: with ${children}, receives the result of a repaired child`, async () => {
       const ledger = new Ledger("ship");
       const parcel = flow(async (ctx) => {
         await ctx.step("charge", ledger.step("charge"));
@@ -569,7 +530,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   for (const wasPatched of [false, true]) {
     const branch = wasPatched ? "new" : "old";
-    scenario(mode, `fork: stays on the ${branch} branch of a patch that has paid`, async () => {
+    test(`fork: stays on the ${branch} branch of a patch that has paid`, async () => {
       const ledger = new Ledger("ship");
       const pay = async (saga: WorkflowContext): Promise<void> => {
         const isDeployed = wasPatched || ledger.broken.size === 0;
@@ -585,7 +546,7 @@ describe.each(MODES)("$mode", (mode) => {
     });
   }
 
-  scenario(mode, "fork: takes the patch that mends the failed step", async () => {
+  test("fork: takes the patch that mends the failed step", async () => {
     const ledger = new Ledger("ship");
     const mend = async (saga: WorkflowContext): Promise<void> => {
       if (ledger.broken.size === 0 && (await saga.patched("label")))
@@ -599,7 +560,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(ledger.text).toBe("check charge mail refund charge label ship");
   });
 
-  scenario(mode, "fork: is refused if a late signal would reverse a timeout", async () => {
+  test("fork: is refused if a late signal would reverse a timeout", async () => {
     const ledger = new Ledger("ship");
     const decide = async (saga: WorkflowContext): Promise<void> => {
       const answer = await saga.waitForSignal("go", { timeout: "1m" });
@@ -616,7 +577,7 @@ describe.each(MODES)("$mode", (mode) => {
     await expectRefusal(runtime, /signal "go"/);
   });
 
-  scenario(mode, "fork: is refused if an update would see another state", async () => {
+  test("fork: is refused if an update would see another state", async () => {
     const ledger = new Ledger("ship");
     const workflow = flow((ctx) => {
       let balance = 0;
@@ -632,7 +593,7 @@ describe.each(MODES)("$mode", (mode) => {
     await expectRefusal(runtime, /update "withdraw"/);
   });
 
-  scenario(mode, "fork: does not apply an update that a cancellation has failed", async () => {
+  test("fork: does not apply an update that a cancellation has failed", async () => {
     const workflow = flow(async (ctx) => {
       const balance = await ctx.replicatedVar("balance", 100);
       ctx.onUpdate("withdraw", {
@@ -655,7 +616,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await repaired(runtime, new Ledger())).toBe(100);
   });
 
-  scenario(mode, "fork: is refused if a result could go to another call", async () => {
+  test("fork: is refused if a result could go to another call", async () => {
     const ledger = new Ledger("pay 1");
     const workflow = flow((ctx) =>
       ctx.saga("payouts", (saga) =>
@@ -673,5 +634,3 @@ describe.each(MODES)("$mode", (mode) => {
     await expectRefusal(runtime, /step:pay#0/);
   });
 });
-
-scenariosAreWhole();

@@ -1,20 +1,13 @@
 /** Goal: scenarios of single and bulk forks. Method: one node and three, in every mode. */
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
-import { describe, expect } from "vitest";
-import {
-  CALL_MODES,
-  errorOf,
-  eventsOf,
-  openIn,
-  scenario,
-  scenariosAreWhole,
-  withPostgres,
-} from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(mode, "fork: a fixed program resumes at the failed step", async () => {
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("fork: a fixed program resumes at the failed step", async () => {
     const keys: string[] = [];
     const order = (isMended: boolean): WorkflowDefinition<number, string> =>
       defineWorkflow({ name: "order", version: 1 }, async (ctx, cents: number) => {
@@ -55,76 +48,68 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect((await old.describe()).forkedTo).toEqual({ workflowId: "o-1", runNumber: 2 });
   });
 
-  scenario(
-    mode,
-    "fork: a run that waited before starting keeps its last input and its start time",
-    async () => {
-      const queue = defineQueue({ name: "q", concurrency: 1 });
-      const order = (isMended: boolean): AnyWorkflow[] =>
-        [null, queue].map((one) =>
-          defineWorkflow(
-            { name: one === null ? "free" : "queued", version: 1, queue: one ?? undefined },
-            async (ctx, n: number) => {
-              const begunAt = ctx.now();
-              const before = await ctx.step("note", () => begunAt);
-              const fail = (): number => {
-                if (!isMended) throw new RangeError("wrong currency");
-                return n;
-              };
-              return [await ctx.step("charge", fail, ONCE), before === begunAt];
-            },
-          ),
-        );
-      await using runtime = await openIn(mode, order(false));
-      const debounce = { wait: "5s" } as const;
-      for (const name of ["free", "queued"]) {
-        for (const n of [1, 2, 3]) {
-          await runtime.startWorkflow(name, n, { workflowId: name, debounce });
-          await runtime.sleep("1s");
-        }
-        expect(await errorOf(runtime.getRun(name).waitForCompletion())).toBeDefined();
+  test("fork: a run that waited before starting keeps its last input and its start time", async () => {
+    const queue = defineQueue({ name: "q", concurrency: 1 });
+    const order = (isMended: boolean): AnyWorkflow[] =>
+      [null, queue].map((one) =>
+        defineWorkflow(
+          { name: one === null ? "free" : "queued", version: 1, queue: one ?? undefined },
+          async (ctx, n: number) => {
+            const begunAt = ctx.now();
+            const before = await ctx.step("note", () => begunAt);
+            const fail = (): number => {
+              if (!isMended) throw new RangeError("wrong currency");
+              return n;
+            };
+            return [await ctx.step("charge", fail, ONCE), before === begunAt];
+          },
+        ),
+      );
+    await using runtime = await openIn(mode, order(false));
+    const debounce = { wait: "5s" } as const;
+    for (const name of ["free", "queued"]) {
+      for (const n of [1, 2, 3]) {
+        await runtime.startWorkflow(name, n, { workflowId: name, debounce });
+        await runtime.sleep("1s");
       }
-      await runtime.restart({ workflows: order(true) });
-      for (const name of ["free", "queued"]) {
-        const onwards = await runtime.getRun(name).fork();
-        expect(await onwards.waitForCompletion()).toEqual([3, true]);
-        const again = await runtime.getRun(name).fork({ from: 1 });
-        expect(await again.waitForCompletion()).toEqual([3, true]);
-      }
-    },
-  );
+      expect(await errorOf(runtime.getRun(name).waitForCompletion())).toBeDefined();
+    }
+    await runtime.restart({ workflows: order(true) });
+    for (const name of ["free", "queued"]) {
+      const onwards = await runtime.getRun(name).fork();
+      expect(await onwards.waitForCompletion()).toEqual([3, true]);
+      const again = await runtime.getRun(name).fork({ from: 1 });
+      expect(await again.waitForCompletion()).toEqual([3, true]);
+    }
+  });
 
-  scenario(
-    mode,
-    "fork: pending operations start again, and later signals are forwarded",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const seen: unknown[] = [await ctx.step("first", () => 1)];
-        ctx.onSignal("letter", (_scoped, letter) => void seen.push(letter));
-        await ctx.sleep("1h");
-        return [...seen, await ctx.step("last", () => 2)];
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });
-      await runtime.sleep("50m");
-      await run.signal("letter", "hello");
-      await run.terminate();
-      const fork = await run.fork({ from: "sleep#0", workflowId: "b" }).catch(() => null);
-      // A timer that has not fired is not in the history, so the run can only be forked from where it stopped.
-      expect(fork).toBeNull();
-      const copy = await run.fork({ workflowId: "b" });
-      await runtime.restart();
-      const from = runtime.now();
-      expect(await copy.waitForCompletion()).toEqual([1, "hello", 2]);
-      expect(runtime.now() - from).toBeGreaterThan(59 * 60_000);
-      expect(runtime.executions("first")).toBe(1);
-      const whole = await run.fork({ from: 0, keepSignals: false });
-      expect(await whole.waitForCompletion()).toEqual([1, 2]);
-      expect(runtime.executions("first")).toBe(2);
-    },
-  );
+  test("fork: pending operations start again, and later signals are forwarded", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const seen: unknown[] = [await ctx.step("first", () => 1)];
+      ctx.onSignal("letter", (_scoped, letter) => void seen.push(letter));
+      await ctx.sleep("1h");
+      return [...seen, await ctx.step("last", () => 2)];
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });
+    await runtime.sleep("50m");
+    await run.signal("letter", "hello");
+    await run.terminate();
+    const fork = await run.fork({ from: "sleep#0", workflowId: "b" }).catch(() => null);
+    // A timer that has not fired is not in the history, so the run can only be forked from where it stopped.
+    expect(fork).toBeNull();
+    const copy = await run.fork({ workflowId: "b" });
+    await runtime.restart();
+    const from = runtime.now();
+    expect(await copy.waitForCompletion()).toEqual([1, "hello", 2]);
+    expect(runtime.now() - from).toBeGreaterThan(59 * 60_000);
+    expect(runtime.executions("first")).toBe(1);
+    const whole = await run.fork({ from: 0, keepSignals: false });
+    expect(await whole.waitForCompletion()).toEqual([1, 2]);
+    expect(runtime.executions("first")).toBe(2);
+  });
 
-  scenario(mode, "fork: steps parallel to the failed one are not repeated", async () => {
+  test("fork: steps parallel to the failed one are not repeated", async () => {
     let isMended = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.map("page", [1, 2, 3], async (scoped, page) => {
@@ -145,7 +130,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(runtime.executions("read")).toBe(5);
   });
 
-  scenario(mode, "fork: refused while a child is open, and while the run is active", async () => {
+  test("fork: refused while a child is open, and while the run is active", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => {
       await ctx.waitForSignal("go");
       return "gone";
@@ -171,7 +156,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(runtime.executions("work")).toBe(2);
   });
 
-  scenario(mode, "165 bulk: all failed runs are forked, and errors are reported", async () => {
+  test("165 bulk: all failed runs are forked, and errors are reported", async () => {
     let isMended = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, at: number) => {
       const parse = (): number => {
@@ -206,5 +191,3 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(again).toEqual([1, 3, 5, 9]);
   });
 });
-
-scenariosAreWhole();

@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { defineGraph, defineWorkflow, type Interceptor, type Metadata } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { CALL_MODES, errorOf, openIn, scenario, scenariosAreWhole, withPostgres } from "./modes.ts";
+import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
 
 const tenants = new AsyncLocalStorage<string | undefined>();
 const tenancy: Interceptor = {
@@ -18,36 +18,32 @@ const leaf = defineWorkflow({ name: "leaf", version: 1 }, async (ctx) => ({
   inStep: await ctx.step("look", () => tenants.getStore()),
 }));
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(
-    mode,
-    "runs that a run or its step starts inherit, also after it continues",
-    async () => {
-      const root = defineWorkflow<number, unknown>(
-        { name: "root", version: 1 },
-        async (ctx, round) => {
-          if (round === 1) return ctx.continueAsNew(2);
-          await ctx.startWorkflow(leaf, undefined, { workflowId: "other" });
-          return [
-            await ctx.runChild(leaf, undefined, { metadata: { user: "child", tenant: undefined } }),
-            await ctx.step("start", ({ client }) =>
-              client.runWorkflow(leaf, undefined, { workflowId: "by step" }),
-            ),
-          ];
-        },
-      );
-      await using runtime = await openIn(mode, [root, leaf], { interceptors });
-      const run = await tenants.run("acme", () =>
-        runtime.startWorkflow(root, 1, { metadata: { user: "u-7" } }),
-      );
-      const inherited = { tenant: "acme", user: "u-7", inStep: "acme" };
-      expect(await run.waitForCompletion()).toEqual([{ ...inherited, user: "child" }, inherited]);
-      expect(await runtime.getRun("other").waitForCompletion()).toEqual(inherited);
-      expect((await run.describe()).metadata).toEqual({ tenant: "acme", user: "u-7" });
-    },
-  );
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("runs that a run or its step starts inherit, also after it continues", async () => {
+    const root = defineWorkflow<number, unknown>(
+      { name: "root", version: 1 },
+      async (ctx, round) => {
+        if (round === 1) return ctx.continueAsNew(2);
+        await ctx.startWorkflow(leaf, undefined, { workflowId: "other" });
+        return [
+          await ctx.runChild(leaf, undefined, { metadata: { user: "child", tenant: undefined } }),
+          await ctx.step("start", ({ client }) =>
+            client.runWorkflow(leaf, undefined, { workflowId: "by step" }),
+          ),
+        ];
+      },
+    );
+    await using runtime = await openIn(mode, [root, leaf], { interceptors });
+    const run = await tenants.run("acme", () =>
+      runtime.startWorkflow(root, 1, { metadata: { user: "u-7" } }),
+    );
+    const inherited = { tenant: "acme", user: "u-7", inStep: "acme" };
+    expect(await run.waitForCompletion()).toEqual([{ ...inherited, user: "child" }, inherited]);
+    expect(await runtime.getRun("other").waitForCompletion()).toEqual(inherited);
+    expect((await run.describe()).metadata).toEqual({ tenant: "acme", user: "u-7" });
+  });
 
-  scenario(mode, "a fork and a rerun keep the run's metadata, whoever calls them", async () => {
+  test("a fork and a rerun keep the run's metadata, whoever calls them", async () => {
     await using runtime = await openIn(mode, [leaf], { interceptors });
     const metadata = { tenant: "acme" };
     const run = await tenants.run("loses", () =>
@@ -62,7 +58,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect((await plain.describe()).metadata).toEqual({});
   });
 
-  scenario(mode, "a debounced run keeps its first metadata, also in another version", async () => {
+  test("a debounced run keeps its first metadata, also in another version", async () => {
     const newer = defineWorkflow({ name: "leaf", version: 2 }, async (ctx) => ctx.metadata);
     await using runtime = await openIn(mode, [leaf, newer]);
     const options = { workflowId: "one", debounce: { wait: "1m" } } as const;
@@ -74,7 +70,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(await run.waitForCompletion()).toEqual({ user: "first" });
   });
 
-  scenario(mode, "a schedule gives its runs the metadata of its start, and only that", async () => {
+  test("a schedule gives its runs the metadata of its start, and only that", async () => {
     const wrapped = new Set<string>();
     const noting: Interceptor = {
       step: ({ workflowName }, next) => wrapped.add(workflowName) && next(),
@@ -93,49 +89,43 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect([...wrapped]).toEqual(["leaf"]);
   });
 
-  scenario(
-    mode,
-    "a graph shows its input's metadata over the run's, and passes on the run's",
-    async () => {
-      const graph = defineGraph<Record<string, unknown>, { node: void; broken: void; flow: void }>({
-        name: "graph",
-        version: 1,
-        start: "node",
-        nodes: {
-          node: (ctx) => ({
-            update: { node: ctx.metadata, store: tenants.getStore() },
-            nextNodes: [ctx.next("broken")],
+  test("a graph shows its input's metadata over the run's, and passes on the run's", async () => {
+    const graph = defineGraph<Record<string, unknown>, { node: void; broken: void; flow: void }>({
+      name: "graph",
+      version: 1,
+      start: "node",
+      nodes: {
+        node: (ctx) => ({
+          update: { node: ctx.metadata, store: tenants.getStore() },
+          nextNodes: [ctx.next("broken")],
+        }),
+        broken: () => Promise.reject(new Error("down")),
+        flow: {
+          flow: async (ctx) => ({
+            update: { flow: ctx.metadata, child: await ctx.runChild(leaf) },
           }),
-          broken: () => Promise.reject(new Error("down")),
-          flow: {
-            flow: async (ctx) => ({
-              update: { flow: ctx.metadata, child: await ctx.runChild(leaf) },
-            }),
-          },
         },
-      });
-      // An interceptor sees and gives the node's own kind of result.
-      const fallback: Interceptor = {
-        step: (_step, next) => next().catch(() => ({ nextNodes: [{ nodeName: "flow" }] })),
-      };
-      await using runtime = await openIn(mode, [graph, leaf], {
-        interceptors: [tenancy, fallback],
-      });
-      const input = { initialState: {}, metadata: { tenant: "input" } };
-      const shown = { tenant: "input", user: "u-7" };
-      expect(
-        await runtime.runWorkflow(graph, input, { metadata: { tenant: "run", user: "u-7" } }),
-      ).toEqual({
-        node: shown,
-        store: "input",
-        flow: shown,
-        child: { tenant: "run", user: "u-7", inStep: "run" },
-      });
-    },
-  );
+      },
+    });
+    // An interceptor sees and gives the node's own kind of result.
+    const fallback: Interceptor = {
+      step: (_step, next) => next().catch(() => ({ nextNodes: [{ nodeName: "flow" }] })),
+    };
+    await using runtime = await openIn(mode, [graph, leaf], {
+      interceptors: [tenancy, fallback],
+    });
+    const input = { initialState: {}, metadata: { tenant: "input" } };
+    const shown = { tenant: "input", user: "u-7" };
+    expect(
+      await runtime.runWorkflow(graph, input, { metadata: { tenant: "run", user: "u-7" } }),
+    ).toEqual({
+      node: shown,
+      store: "input",
+      flow: shown,
+      child: { tenant: "run", user: "u-7", inStep: "run" },
+    });
+  });
 });
-
-scenariosAreWhole();
 
 describe("interceptors", () => {
   const stepping = (fn: () => unknown, options: object = ONCE) =>

@@ -6,7 +6,7 @@
  */
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { seeds } from "../cluster/seeds.ts";
 import { ClientRuntime } from "../support/client-runtime.ts";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
@@ -130,6 +130,34 @@ export function attempts(runtime: ScenarioRuntime, stepName: string): number {
     : runtime.executions(stepName);
 }
 
+type DeclareTest = (title: string, body: () => Promise<void>) => void;
+
+/**
+ * Declares scenarios in each mode, apart from those that the table of exceptions excludes there.
+ * A further test fails if `declare` leaves out a scenario in some mode by itself.
+ */
+export function describeModes(
+  modes: readonly Mode[],
+  declare: (mode: Mode, test: DeclareTest) => void,
+): void {
+  const titles = new Map(modes.map((mode) => [mode, new Set<string>()]));
+  describe.each(modes)("$mode", (mode) => {
+    if (mode.cluster?.log === "postgres") afterAll(stopServer);
+    declare(mode, (title, body) => {
+      const isExcepted = EXCEPTIONS.some(
+        (one) => title.startsWith(one.title) && one.modes.includes(mode.name),
+      );
+      if (!isExcepted) test(title, body);
+      titles.get(mode)?.add(title);
+    });
+  });
+  test("every scenario runs in every mode, or is in the table of exceptions", () => {
+    const all = new Set([...titles.values()].flatMap((own) => [...own]));
+    expect(all.size).toBeGreaterThan(0);
+    for (const [{ mode }, own] of titles) expect(own, mode).toEqual(all);
+  });
+}
+
 const declared = new Set<string>();
 
 /** Declares a scenario in one mode, unless the table of exceptions excludes it there. */
@@ -162,16 +190,7 @@ export function scenariosAreWhole(): void {
   });
 }
 
-/** Returns the error that a promise rejects with. */
-export async function errorOf(promise: Promise<unknown>): Promise<Error & { code?: string }> {
-  try {
-    await promise;
-  } catch (error) {
-    if (error instanceof Error) return error;
-    throw error;
-  }
-  throw new Error("expected a rejection");
-}
+export { errorOf } from "../support/promises.ts";
 
 /** Types of a run's events, in order. */
 export async function eventsOf(run: {

@@ -6,7 +6,7 @@ import { defineGraph, defineWorkflow, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { forgetTypes, Money, registerMoney } from "../support/money.ts";
-import { CALL_MODES, errorOf, openIn, scenario, scenariosAreWhole, withPostgres } from "./modes.ts";
+import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
 
 beforeEach(registerMoney);
 afterEach(forgetTypes);
@@ -16,8 +16,8 @@ const addOne = defineWorkflow({ name: "addOne", version: 1 }, async (_ctx, sum: 
 );
 const centsOf = (value: unknown): number => (value as Money).cents;
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(mode, "every kind of value carries an instance", async () => {
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("every kind of value carries an instance", async () => {
     const till = defineWorkflow<Money, Money>({ name: "till", version: 1 }, async (ctx, input) => {
       if (input.cents === 0) return ctx.continueAsNew(input.plus(1));
       const sum = await ctx.replicatedVar("sum", input);
@@ -63,7 +63,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     );
   });
 
-  scenario(mode, "a graph notices that a node has replaced an instance in its state", async () => {
+  test("a graph notices that a node has replaced an instance in its state", async () => {
     const graph = defineGraph<{ sum: Money; list: Money[] }, { first: void; second: Money }>({
       name: "graph",
       version: 1,
@@ -82,7 +82,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect([sum, ...list].map(centsOf)).toEqual([11, 2]);
   });
 
-  scenario(mode, "a schedule notices that an instance in its input has changed", async () => {
+  test("a schedule notices that an instance in its input has changed", async () => {
     await using runtime = await openIn(mode, [addOne]);
     const options = { scheduleId: "s", every: "1d", input: new Money(1) } as const;
     const schedule = await runtime.schedule(addOne, options);
@@ -90,8 +90,6 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(centsOf(await (await schedule.trigger()).waitForCompletion())).toBe(3);
   });
 });
-
-scenariosAreWhole();
 
 test("the methods of an instance in a variable may write to its fields", async () => {
   const cached = defineWorkflow({ name: "cached", version: 1 }, async (ctx) => {

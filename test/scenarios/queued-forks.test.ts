@@ -1,16 +1,9 @@
 /** Goal: a fork with `queued: true` waits in its queue like any other run. Method: one node and three, in every mode. */
 import { defineQueue, defineWorkflow, query, type WorkflowDefinition } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
-import {
-  errorOf,
-  eventsOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { expect, test } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 const QUEUED = { queued: true } as const;
@@ -53,14 +46,14 @@ async function hoursOfForks(runtime: ScenarioRuntime, ids: readonly string[]): P
   return times.map((time) => Math.round((Number(time) - from) / HOUR_MS));
 }
 
-describe.each(MODES)("$mode", (mode) => {
+describeModes(MODES, (mode, test) => {
   const limited = [
     { name: "concurrency", limits: { concurrency: 1 }, hours: [0, 1, 2] },
     { name: "rate", limits: { rate: { limit: 2, per: "5h" } }, hours: [0, 0, 5] },
     { name: "perKey", limits: { perKey: { concurrency: 1 } }, hours: [0, 0, 1] },
   ] as const;
   for (const { name, limits, hours } of limited) {
-    scenario(mode, `queued fork: stays within ${name}`, async () => {
+    test(`queued fork: stays within ${name}`, async () => {
       const provider = new Provider();
       const print = printing(provider, limits);
       await using runtime = await openIn(mode, [print]);
@@ -76,7 +69,7 @@ describe.each(MODES)("$mode", (mode) => {
     });
   }
 
-  scenario(mode, "queued fork: keeps key and priority across continuations and forks", async () => {
+  test("queued fork: keeps key and priority across continuations and forks", async () => {
     const provider = new Provider();
     const print = printing(provider, { concurrency: 1 });
     await using runtime = await openIn(mode, [print]);
@@ -95,7 +88,7 @@ describe.each(MODES)("$mode", (mode) => {
     ]);
   });
 
-  scenario(mode, "queued fork: uses the queue of the fixed workflow", async () => {
+  test("queued fork: uses the queue of the fixed workflow", async () => {
     const provider = new Provider();
     const print = printing(provider, null);
     await using runtime = await openIn(mode, [print]);
@@ -109,47 +102,43 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await hoursOfForks(runtime, ["a", "b"])).toEqual([0, 1]);
   });
 
-  scenario(
-    mode,
-    "queued fork: does nothing while it waits, and its timeouts do not advance",
-    async () => {
-      const provider = new Provider();
-      const queue = defineQueue({ name: "q", concurrency: 1 });
-      const queries = { notes: query<() => unknown[]>() };
-      const workflow = defineWorkflow(
-        { name: "w", version: 1, queue, queries, runTimeout: "1h" },
-        async (ctx) => {
-          const notes: unknown[] = [await ctx.step("render", () => "rendered")];
-          ctx.onQuery("notes", () => notes);
-          ctx.onSignal("note", (_scoped, note) => void notes.push(note));
-          const retry = { maximumAttempts: 2 };
-          notes.push(await ctx.step("print", provider.call, { retry, totalTimeout: "10m" }));
-          return notes;
-        },
-      );
-      await using runtime = await openIn(mode, [workflow]);
-      await errorOf(runtime.runWorkflow(workflow, undefined, { workflowId: "a" }));
-      provider.isUp = true;
-      await runtime.getQueue("q").pause();
-      const printed = runtime.executions("print");
-      const fork = await runtime.getRun(workflow, "a").fork(QUEUED);
-      await fork.signal("note", "signalled");
-      // A debounced start finds the run as it is.
-      await runtime.startWorkflow(workflow, undefined, {
-        workflowId: "a",
-        debounce: { wait: "1s" },
-      });
-      await runtime.sleep("2h");
-      expect(await runtime.getRun(workflow, "a").query("notes")).toEqual(["rendered"]);
-      expect(await fork.describe()).toMatchObject({ waitingFor: "queue", queue: "q" });
-      expect(runtime.executions("print")).toBe(printed);
-      await runtime.getQueue("q").resume();
-      expect(await fork.waitForCompletion()).toEqual(["rendered", "signalled", "printed"]);
-      expect((await eventsOf(fork)).filter((event) => event === "RunStart")).toHaveLength(1);
-    },
-  );
+  test("queued fork: does nothing while it waits, and its timeouts do not advance", async () => {
+    const provider = new Provider();
+    const queue = defineQueue({ name: "q", concurrency: 1 });
+    const queries = { notes: query<() => unknown[]>() };
+    const workflow = defineWorkflow(
+      { name: "w", version: 1, queue, queries, runTimeout: "1h" },
+      async (ctx) => {
+        const notes: unknown[] = [await ctx.step("render", () => "rendered")];
+        ctx.onQuery("notes", () => notes);
+        ctx.onSignal("note", (_scoped, note) => void notes.push(note));
+        const retry = { maximumAttempts: 2 };
+        notes.push(await ctx.step("print", provider.call, { retry, totalTimeout: "10m" }));
+        return notes;
+      },
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    await errorOf(runtime.runWorkflow(workflow, undefined, { workflowId: "a" }));
+    provider.isUp = true;
+    await runtime.getQueue("q").pause();
+    const printed = runtime.executions("print");
+    const fork = await runtime.getRun(workflow, "a").fork(QUEUED);
+    await fork.signal("note", "signalled");
+    // A debounced start finds the run as it is.
+    await runtime.startWorkflow(workflow, undefined, {
+      workflowId: "a",
+      debounce: { wait: "1s" },
+    });
+    await runtime.sleep("2h");
+    expect(await runtime.getRun(workflow, "a").query("notes")).toEqual(["rendered"]);
+    expect(await fork.describe()).toMatchObject({ waitingFor: "queue", queue: "q" });
+    expect(runtime.executions("print")).toBe(printed);
+    await runtime.getQueue("q").resume();
+    expect(await fork.waitForCompletion()).toEqual(["rendered", "signalled", "printed"]);
+    expect((await eventsOf(fork)).filter((event) => event === "RunStart")).toHaveLength(1);
+  });
 
-  scenario(mode, "queued fork: cleans up at once when it is cancelled", async () => {
+  test("queued fork: cleans up at once when it is cancelled", async () => {
     const provider = new Provider();
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => {
@@ -192,5 +181,3 @@ test("a restart while a fork waits costs its pending step no attempt", async () 
   await runtime.getQueue("q").resume();
   expect(await runtime.getRun("a").waitForCompletion()).toEqual(["printed", 1]);
 });
-
-scenariosAreWhole();

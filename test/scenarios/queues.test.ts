@@ -9,17 +9,10 @@ import {
   type WorkflowContext,
   type WorkflowRun,
 } from "raftwork";
-import { describe, expect } from "vitest";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
 import { IS_SLOW } from "../support/suite.ts";
-import {
-  errorOf,
-  eventsOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const MANY = IS_SLOW ? 100 : 12;
 
@@ -76,251 +69,215 @@ const task = defineWorkflow({ name: "task", version: 1, queue: three }, async (c
   workASecond(ctx),
 );
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "scenario 147: with a concurrency of 3 at most 3 runs are started, also across a restart",
-    async () => {
-      await using runtime = await openIn(mode, [task]);
-      const runs = await startMany(runtime, task, { count: MANY });
-      await runtime.sleep("1500ms");
-      await runtime.restart();
-      for (const run of runs) expect(await run.waitForCompletion()).toBe("done");
-      expect(mostAtOnce(await spansOf(runs))).toBe(3);
-      expect(runtime.executions("work")).toBe(MANY);
-      const { waiting, running } = await runtime.getQueue("three").describe();
-      expect([waiting, running]).toEqual([0, 0]);
-    },
-  );
+describeModes(MODES, (mode, test) => {
+  test("scenario 147: with a concurrency of 3 at most 3 runs are started, also across a restart", async () => {
+    await using runtime = await openIn(mode, [task]);
+    const runs = await startMany(runtime, task, { count: MANY });
+    await runtime.sleep("1500ms");
+    await runtime.restart();
+    for (const run of runs) expect(await run.waitForCompletion()).toBe("done");
+    expect(mostAtOnce(await spansOf(runs))).toBe(3);
+    expect(runtime.executions("work")).toBe(MANY);
+    const { waiting, running } = await runtime.getQueue("three").describe();
+    expect([waiting, running]).toEqual([0, 0]);
+  });
 
-  scenario(
-    mode,
-    "scenario 148: the backlog of one tenant does not delay another whose key has capacity",
-    async () => {
-      const queue = defineQueue({ name: "q", concurrency: 4, perKey: { concurrency: 2 } });
-      const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) =>
-        workASecond(ctx),
+  test("scenario 148: the backlog of one tenant does not delay another whose key has capacity", async () => {
+    const queue = defineQueue({ name: "q", concurrency: 4, perKey: { concurrency: 2 } });
+    const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) =>
+      workASecond(ctx),
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    const backlog = await startMany(runtime, workflow, { count: 12, queueKey: "a" });
+    const from = runtime.now();
+    const others = await startMany(runtime, workflow, { count: 2, queueKey: "b" });
+    for (const run of others) await run.waitForCompletion();
+    expect(runtime.now() - from).toBeLessThan(1500 + 2 * mode.lateMs);
+    for (const run of backlog) await run.waitForCompletion();
+    expect(mostAtOnce(await spansOf(backlog))).toBe(2);
+  });
+
+  test("scenario 149: a rate limit of 10 per second holds in every second, overall and per key", async () => {
+    const queue = defineQueue({
+      name: "q",
+      rate: { limit: 10, per: "1s" },
+      perKey: { rate: { limit: 6, per: "1s" } },
+    });
+    const quick = defineWorkflow({ name: "quick", version: 1, queue }, async () => "done");
+    await using runtime = await openIn(mode, [quick]);
+    const runs = (
+      await Promise.all([
+        startMany(runtime, quick, { count: MANY, queueKey: "a" }),
+        startMany(runtime, quick, { count: MANY, queueKey: "b" }),
+      ])
+    ).flat();
+    await runtime.sleep("1200ms");
+    await runtime.restart();
+    for (const run of runs) await run.waitForCompletion();
+    const spans = await spansOf(runs);
+    const within = (these: readonly Span[]): number =>
+      Math.max(
+        ...these.map(
+          ({ from }) => these.filter((one) => one.from >= from && one.from < from + 1000).length,
+        ),
       );
-      await using runtime = await openIn(mode, [workflow]);
-      const backlog = await startMany(runtime, workflow, { count: 12, queueKey: "a" });
+    expect(within(spans)).toBe(10);
+    expect(within(spans.filter(({ workflowId }) => workflowId.startsWith("a")))).toBeLessThan(7);
+    const lastMs = (spans.at(-1)?.from ?? 0) - (spans[0]?.from ?? 0);
+    expect(lastMs).toBeGreaterThanOrEqual(((2 * MANY) / 10 - 1) * 1000);
+  });
+
+  test("scenario 150: runs start by priority, then round-robin by key, then by arrival; the oldest waits for at most ten others", async () => {
+    const queue = defineQueue({ name: "q", concurrency: 1 });
+    const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => {
+      await ctx.sleep(5);
+      return "done";
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    await runtime.getQueue("q").pause();
+    const low = await startMany(runtime, workflow, { count: 1, queueKey: "low", priority: -1 });
+    await runtime.sleep("10ms");
+    const a = await startMany(runtime, workflow, { count: 1, queueKey: "a" });
+    await runtime.sleep("10ms");
+    a.push(...(await startMany(runtime, workflow, { count: 8, queueKey: "a2" })));
+    await runtime.sleep("10ms");
+    const b = await startMany(runtime, workflow, { count: 3, queueKey: "b" });
+    const high = await startMany(runtime, workflow, { count: 2, queueKey: "a", priority: 5 });
+    await runtime.getQueue("q").resume();
+    for (const run of [...low, ...a, ...b, ...high]) await run.waitForCompletion();
+    const order = (await spansOf([...low, ...a, ...b, ...high])).map(({ workflowId }) =>
+      workflowId.replace(/-\d+$/, ""),
+    );
+    expect(order.slice(0, 2)).toEqual(["a-5", "a-5"]);
+    expect(order.slice(2, 8).toSorted()).toEqual(["a-0", "a2-0", "a2-0", "a2-0", "b-0", "b-0"]);
+    expect(order.indexOf("low--1")).toBeLessThan(10);
+  });
+
+  test("scenario 151: a workflow id has one run at a time: a second start returns it, is refused, or replaces it", async () => {
+    const workflow = defineWorkflow(
+      { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
+      async (_ctx, input: string) => input,
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    await runtime.getQueue("q").pause();
+    const start = (
+      input: string,
+      ifRunning: "useExisting" | "fail" | "terminateExisting",
+    ): Promise<WorkflowRun<string>> =>
+      runtime.startWorkflow(workflow, input, { workflowId: "one", ifRunning });
+    const first = await start("first", "useExisting");
+    expect((await start("second", "useExisting")).started).toBe(false);
+    expect((await errorOf(start("third", "fail"))).code).toBe("ERR_WORKFLOW_ALREADY_STARTED");
+    const last = await start("last", "terminateExisting");
+    expect((await errorOf(first.waitForCompletion())).code).toBe("ERR_WORKFLOW_TERMINATED");
+    await runtime.getQueue("q").resume();
+    expect(await last.waitForCompletion()).toBe("last");
+  });
+
+  test("scenario 152: ten starts in 300 ms are debounced into one run with the last input; maxWait ends the wait", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (_ctx, n: number) => n);
+    const queued = defineWorkflow(
+      { name: "queued", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
+      async (_ctx, n: number) => n,
+    );
+    await using runtime = await openIn(mode, [workflow, queued]);
+    for (const definition of [workflow, queued]) {
+      const debounce = { wait: "2s", maxWait: "10s" } as const;
+      const options = { workflowId: definition.name, debounce };
+      const started: boolean[] = [];
       const from = runtime.now();
-      const others = await startMany(runtime, workflow, { count: 2, queueKey: "b" });
-      for (const run of others) await run.waitForCompletion();
-      expect(runtime.now() - from).toBeLessThan(1500 + 2 * mode.lateMs);
-      for (const run of backlog) await run.waitForCompletion();
-      expect(mostAtOnce(await spansOf(backlog))).toBe(2);
-    },
-  );
-
-  scenario(
-    mode,
-    "scenario 149: a rate limit of 10 per second holds in every second, overall and per key",
-    async () => {
-      const queue = defineQueue({
-        name: "q",
-        rate: { limit: 10, per: "1s" },
-        perKey: { rate: { limit: 6, per: "1s" } },
-      });
-      const quick = defineWorkflow({ name: "quick", version: 1, queue }, async () => "done");
-      await using runtime = await openIn(mode, [quick]);
-      const runs = (
-        await Promise.all([
-          startMany(runtime, quick, { count: MANY, queueKey: "a" }),
-          startMany(runtime, quick, { count: MANY, queueKey: "b" }),
-        ])
-      ).flat();
-      await runtime.sleep("1200ms");
-      await runtime.restart();
-      for (const run of runs) await run.waitForCompletion();
-      const spans = await spansOf(runs);
-      const within = (these: readonly Span[]): number =>
-        Math.max(
-          ...these.map(
-            ({ from }) => these.filter((one) => one.from >= from && one.from < from + 1000).length,
-          ),
-        );
-      expect(within(spans)).toBe(10);
-      expect(within(spans.filter(({ workflowId }) => workflowId.startsWith("a")))).toBeLessThan(7);
-      const lastMs = (spans.at(-1)?.from ?? 0) - (spans[0]?.from ?? 0);
-      expect(lastMs).toBeGreaterThanOrEqual(((2 * MANY) / 10 - 1) * 1000);
-    },
-  );
-
-  scenario(
-    mode,
-    "scenario 150: runs start by priority, then round-robin by key, then by arrival; the oldest waits for at most ten others",
-    async () => {
-      const queue = defineQueue({ name: "q", concurrency: 1 });
-      const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => {
-        await ctx.sleep(5);
-        return "done";
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      await runtime.getQueue("q").pause();
-      const low = await startMany(runtime, workflow, { count: 1, queueKey: "low", priority: -1 });
-      await runtime.sleep("10ms");
-      const a = await startMany(runtime, workflow, { count: 1, queueKey: "a" });
-      await runtime.sleep("10ms");
-      a.push(...(await startMany(runtime, workflow, { count: 8, queueKey: "a2" })));
-      await runtime.sleep("10ms");
-      const b = await startMany(runtime, workflow, { count: 3, queueKey: "b" });
-      const high = await startMany(runtime, workflow, { count: 2, queueKey: "a", priority: 5 });
-      await runtime.getQueue("q").resume();
-      for (const run of [...low, ...a, ...b, ...high]) await run.waitForCompletion();
-      const order = (await spansOf([...low, ...a, ...b, ...high])).map(({ workflowId }) =>
-        workflowId.replace(/-\d+$/, ""),
-      );
-      expect(order.slice(0, 2)).toEqual(["a-5", "a-5"]);
-      expect(order.slice(2, 8).toSorted()).toEqual(["a-0", "a2-0", "a2-0", "a2-0", "b-0", "b-0"]);
-      expect(order.indexOf("low--1")).toBeLessThan(10);
-    },
-  );
-
-  scenario(
-    mode,
-    "scenario 151: a workflow id has one run at a time: a second start returns it, is refused, or replaces it",
-    async () => {
-      const workflow = defineWorkflow(
-        { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
-        async (_ctx, input: string) => input,
-      );
-      await using runtime = await openIn(mode, [workflow]);
-      await runtime.getQueue("q").pause();
-      const start = (
-        input: string,
-        ifRunning: "useExisting" | "fail" | "terminateExisting",
-      ): Promise<WorkflowRun<string>> =>
-        runtime.startWorkflow(workflow, input, { workflowId: "one", ifRunning });
-      const first = await start("first", "useExisting");
-      expect((await start("second", "useExisting")).started).toBe(false);
-      expect((await errorOf(start("third", "fail"))).code).toBe("ERR_WORKFLOW_ALREADY_STARTED");
-      const last = await start("last", "terminateExisting");
-      expect((await errorOf(first.waitForCompletion())).code).toBe("ERR_WORKFLOW_TERMINATED");
-      await runtime.getQueue("q").resume();
-      expect(await last.waitForCompletion()).toBe("last");
-    },
-  );
-
-  scenario(
-    mode,
-    "scenario 152: ten starts in 300 ms are debounced into one run with the last input; maxWait ends the wait",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (_ctx, n: number) => n);
-      const queued = defineWorkflow(
-        { name: "queued", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
-        async (_ctx, n: number) => n,
-      );
-      await using runtime = await openIn(mode, [workflow, queued]);
-      for (const definition of [workflow, queued]) {
-        const debounce = { wait: "2s", maxWait: "10s" } as const;
-        const options = { workflowId: definition.name, debounce };
-        const started: boolean[] = [];
-        const from = runtime.now();
-        for (let n = 0; n < 10; n += 1) {
-          const run = await runtime.startWorkflow(definition, n, options);
-          started.push(run.started);
-          await runtime.sleep("30ms");
-        }
-        expect(started).toEqual([true, ...Array.from({ length: 9 }, () => false)]);
-        const run = runtime.getRun(definition, definition.name);
-        expect(await run.waitForCompletion()).toBe(9);
-        expect(runtime.now() - from).toBeGreaterThanOrEqual(2000);
-        // The next start creates another run, which starts although further starts keep arriving.
-        const again = runtime.now();
-        let n = 10;
-        while ((await runtime.startWorkflow(definition, n, options)).runNumber === 2) {
-          if ((await run.describe()).status !== "running") break;
-          n += 1;
-          await runtime.sleep("1s");
-        }
-        expect(runtime.now() - again).toBeLessThan(12_000 + 3 * mode.lateMs);
+      for (let n = 0; n < 10; n += 1) {
+        const run = await runtime.startWorkflow(definition, n, options);
+        started.push(run.started);
+        await runtime.sleep("30ms");
       }
-    },
-  );
-
-  scenario(
-    mode,
-    "starts of one queueKey create another run once the first has started, and no input is lost",
-    async () => {
-      const queue = defineQueue({ name: "q", concurrency: 5 });
-      const fn = async (ctx: WorkflowContext, n: number): Promise<number> => {
-        await ctx.sleep("20s");
-        return n;
-      };
-      const workflow = defineWorkflow({ name: "w", version: 1 }, fn);
-      const queued = defineWorkflow({ name: "queued", version: 1, queue }, fn);
-      await using runtime = await openIn(mode, [workflow, queued]);
-      for (const definition of [workflow, queued]) {
-        const start = (n: number, queueKey = "acme"): Promise<WorkflowRun<number>> =>
-          runtime.startWorkflow(definition, n, { queueKey, debounce: { wait: "2s" } });
-        const first = await start(1);
-        const found = await start(2);
-        expect([first.started, found.started]).toEqual([true, false]);
-        expect([found.workflowId, found.runNumber]).toEqual([first.workflowId, first.runNumber]);
-        const other = await start(10, "other");
-        await runtime.sleep("4s");
-        const next = await start(3);
-        await runtime.restart();
-        expect([next.started, (await start(4)).started]).toEqual([true, false]);
-        expect((await start(5)).workflowId).toBe(next.workflowId);
-        const results = [first, other, next].map((run) => run.waitForCompletion());
-        expect(await Promise.all(results)).toEqual([2, 10, 5]);
+      expect(started).toEqual([true, ...Array.from({ length: 9 }, () => false)]);
+      const run = runtime.getRun(definition, definition.name);
+      expect(await run.waitForCompletion()).toBe(9);
+      expect(runtime.now() - from).toBeGreaterThanOrEqual(2000);
+      // The next start creates another run, which starts although further starts keep arriving.
+      const again = runtime.now();
+      let n = 10;
+      while ((await runtime.startWorkflow(definition, n, options)).runNumber === 2) {
+        if ((await run.describe()).status !== "running") break;
+        n += 1;
+        await runtime.sleep("1s");
       }
-    },
-  );
+      expect(runtime.now() - again).toBeLessThan(12_000 + 3 * mode.lateMs);
+    }
+  });
 
-  scenario(
-    mode,
-    "scenario 153: a queued run and a started run survive node crashes, and run once",
-    async () => {
-      const one = defineQueue({ name: "one", concurrency: 1 });
-      const workflow = defineWorkflow({ name: "w", version: 1, queue: one }, async (ctx) =>
-        workASecond(ctx),
-      );
-      await using runtime = await openIn(mode, [workflow]);
-      const runs = await startMany(runtime, workflow, { count: 3 });
-      await runtime.sleep("100ms");
+  test("starts of one queueKey create another run once the first has started, and no input is lost", async () => {
+    const queue = defineQueue({ name: "q", concurrency: 5 });
+    const fn = async (ctx: WorkflowContext, n: number): Promise<number> => {
+      await ctx.sleep("20s");
+      return n;
+    };
+    const workflow = defineWorkflow({ name: "w", version: 1 }, fn);
+    const queued = defineWorkflow({ name: "queued", version: 1, queue }, fn);
+    await using runtime = await openIn(mode, [workflow, queued]);
+    for (const definition of [workflow, queued]) {
+      const start = (n: number, queueKey = "acme"): Promise<WorkflowRun<number>> =>
+        runtime.startWorkflow(definition, n, { queueKey, debounce: { wait: "2s" } });
+      const first = await start(1);
+      const found = await start(2);
+      expect([first.started, found.started]).toEqual([true, false]);
+      expect([found.workflowId, found.runNumber]).toEqual([first.workflowId, first.runNumber]);
+      const other = await start(10, "other");
+      await runtime.sleep("4s");
+      const next = await start(3);
       await runtime.restart();
-      await runtime.sleep("1s");
-      await runtime.restart();
-      for (const run of runs) expect(await run.waitForCompletion()).toBe("done");
-      expect(mostAtOnce(await spansOf(runs))).toBe(1);
-      expect(runtime.executions("work")).toBe(3);
-    },
-  );
+      expect([next.started, (await start(4)).started]).toEqual([true, false]);
+      expect((await start(5)).workflowId).toBe(next.workflowId);
+      const results = [first, other, next].map((run) => run.waitForCompletion());
+      expect(await Promise.all(results)).toEqual([2, 10, 5]);
+    }
+  });
 
-  scenario(
-    mode,
-    "scenario 154: a queue is paused, resumed and given new limits, also across a restart",
-    async () => {
-      await using runtime = await openIn(mode, [task]);
-      const queue = runtime.getQueue("three");
-      await queue.pause();
-      const runs = await startMany(runtime, task, { count: 12 });
-      await runtime.restart();
-      await runtime.sleep("5s");
-      expect(await queue.describe()).toMatchObject({ isPaused: true, waiting: 12, running: 0 });
-      await queue.update({ concurrency: 5 });
-      await queue.resume();
-      await runtime.sleep("500ms");
-      expect(await queue.describe()).toEqual({
-        name: "three",
-        isPaused: false,
-        waiting: 7,
-        running: 5,
-        limits: { concurrency: 5 },
-        areLimitsSet: true,
-        keys: [{ key: null, waiting: 7, running: 5 }],
-      });
-      await queue.update(null);
-      expect((await queue.describe()).limits).toEqual({ concurrency: 3 });
-      for (const run of runs) await run.waitForCompletion();
-      const spans = await spansOf(runs);
-      expect([mostAtOnce(spans), mostAtOnce(spans.slice(5))]).toEqual([5, 3]);
-    },
-  );
+  test("scenario 153: a queued run and a started run survive node crashes, and run once", async () => {
+    const one = defineQueue({ name: "one", concurrency: 1 });
+    const workflow = defineWorkflow({ name: "w", version: 1, queue: one }, async (ctx) =>
+      workASecond(ctx),
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    const runs = await startMany(runtime, workflow, { count: 3 });
+    await runtime.sleep("100ms");
+    await runtime.restart();
+    await runtime.sleep("1s");
+    await runtime.restart();
+    for (const run of runs) expect(await run.waitForCompletion()).toBe("done");
+    expect(mostAtOnce(await spansOf(runs))).toBe(1);
+    expect(runtime.executions("work")).toBe(3);
+  });
 
-  scenario(mode, "queues: a queued run can be found, signalled, paused and cancelled", async () => {
+  test("scenario 154: a queue is paused, resumed and given new limits, also across a restart", async () => {
+    await using runtime = await openIn(mode, [task]);
+    const queue = runtime.getQueue("three");
+    await queue.pause();
+    const runs = await startMany(runtime, task, { count: 12 });
+    await runtime.restart();
+    await runtime.sleep("5s");
+    expect(await queue.describe()).toMatchObject({ isPaused: true, waiting: 12, running: 0 });
+    await queue.update({ concurrency: 5 });
+    await queue.resume();
+    await runtime.sleep("500ms");
+    expect(await queue.describe()).toEqual({
+      name: "three",
+      isPaused: false,
+      waiting: 7,
+      running: 5,
+      limits: { concurrency: 5 },
+      areLimitsSet: true,
+      keys: [{ key: null, waiting: 7, running: 5 }],
+    });
+    await queue.update(null);
+    expect((await queue.describe()).limits).toEqual({ concurrency: 3 });
+    for (const run of runs) await run.waitForCompletion();
+    const spans = await spansOf(runs);
+    expect([mostAtOnce(spans), mostAtOnce(spans.slice(5))]).toEqual([5, 3]);
+  });
+
+  test("queues: a queued run can be found, signalled, paused and cancelled", async () => {
     const workflow = defineWorkflow(
       { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
       async (ctx) => [await ctx.waitForSignal("go"), ctx.workflowId],
@@ -352,7 +309,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(events).toEqual(["RunStart", "Signal go", "Pause", "Resume", "Admit", "RunComplete"]);
   });
 
-  scenario(mode, "queues: a run that continues as new keeps its slot", async () => {
+  test("queues: a run that continues as new keeps its slot", async () => {
     const workflow = defineWorkflow(
       { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
       async (ctx, left: number): Promise<string> => {
@@ -374,7 +331,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(from).toBeGreaterThanOrEqual(to);
   });
 
-  scenario(mode, "queues: children and graphs are queued too", async () => {
+  test("queues: children and graphs are queued too", async () => {
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const child = defineWorkflow({ name: "child", version: 1, queue }, async (ctx) =>
       workASecond(ctx),
@@ -403,5 +360,3 @@ describe.each(MODES)("$mode", (mode) => {
     expect(mostAtOnce(await spansOf([...children, last]))).toBe(1);
   });
 });
-
-scenariosAreWhole();

@@ -1,7 +1,8 @@
 /** Goal: a message goes only to someone who gets it. Method: one node and three, in every mode. */
 import { type ContextOf, defineWorkflow, PromiseSettledError, query } from "raftwork";
-import { describe, expect } from "vitest";
-import { errorOf, MODES, openIn, scenario } from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => ctx.sleep("1m"));
 type Context = ContextOf<typeof child>;
@@ -21,9 +22,9 @@ const RACES: Record<string, (ctx: Context) => Promise<unknown>[]> = {
   "a sleep, behind a then,": (ctx) => [ctx.waitForSignal("refund").then(String), ctx.sleep("1m")],
 };
 
-describe.each(MODES)("$mode", (mode) => {
+describeModes(MODES, (mode, test) => {
   for (const [winner, race] of Object.entries(RACES)) {
-    scenario(mode, `a wait that loses against ${winner} consumes no signal`, async () => {
+    test(`a wait that loses against ${winner} consumes no signal`, async () => {
       const workflow = workflowOf(async (ctx) => {
         await Promise.race(race(ctx));
         return ctx.waitForSignal("refund", { timeout: "1h" });
@@ -36,28 +37,24 @@ describe.each(MODES)("$mode", (mode) => {
     });
   }
 
-  scenario(
-    mode,
-    "a race of two buffered signals takes the older one and leaves the other",
-    async () => {
-      const workflow = workflowOf(async (ctx) => {
-        await ctx.sleep("1m");
-        const race = () =>
-          Promise.race([ctx.waitForSignal("a"), ctx.waitForSignal("b"), ctx.sleep("1h")]);
-        return [
-          await race(),
-          await race(),
-          await Promise.all([ctx.waitForSignal("a"), ctx.waitForSignal("b")]),
-        ];
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const run = await runtime.startWorkflow(workflow);
-      for (const sent of ["b1", "a1", "a2", "b2"]) await run.signal(sent.slice(0, 1), sent);
-      expect(await run.waitForCompletion()).toEqual(["b1", "a1", ["a2", "b2"]]);
-    },
-  );
+  test("a race of two buffered signals takes the older one and leaves the other", async () => {
+    const workflow = workflowOf(async (ctx) => {
+      await ctx.sleep("1m");
+      const race = () =>
+        Promise.race([ctx.waitForSignal("a"), ctx.waitForSignal("b"), ctx.sleep("1h")]);
+      return [
+        await race(),
+        await race(),
+        await Promise.all([ctx.waitForSignal("a"), ctx.waitForSignal("b")]),
+      ];
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    for (const sent of ["b1", "a1", "a2", "b2"]) await run.signal(sent.slice(0, 1), sent);
+    expect(await run.waitForCompletion()).toEqual(["b1", "a1", ["a2", "b2"]]);
+  });
 
-  scenario(mode, "a race that a finished step wins leaves a buffered signal", async () => {
+  test("a race that a finished step wins leaves a buffered signal", async () => {
     const workflow = workflowOf(async (ctx) => {
       const job = ctx.step("job", () => "job");
       await ctx.sleep("1m");
@@ -70,7 +67,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.waitForCompletion()).toEqual(["job", "a1"]);
   });
 
-  scenario(mode, "a promise whose scope has timed out cannot be resolved", async () => {
+  test("a promise whose scope has timed out cannot be resolved", async () => {
     const links: string[] = [];
     const ask = async (scope: Context): Promise<unknown> => {
       const { id, value } = scope.promise("approval");
@@ -88,7 +85,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(error).toBeInstanceOf(PromiseSettledError);
   });
 
-  scenario(mode, "a run that is terminated while paused shows its state at the pause", async () => {
+  test("a run that is terminated while paused shows its state at the pause", async () => {
     const queries = { total: query<() => number>() };
     const workflow = defineWorkflow({ name: "w", version: 1, queries }, async (ctx) => {
       let total = 0;
@@ -104,7 +101,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.query("total")).toBe(1);
   });
 
-  scenario(mode, "a promise that is made after a cancellation does not block its run", async () => {
+  test("a promise that is made after a cancellation does not block its run", async () => {
     const links: string[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.sleep("1d").catch(() => {});

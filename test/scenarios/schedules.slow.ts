@@ -1,14 +1,8 @@
 /** Goal: schedules start the right runs at the right times. Method: one node and three, in every mode. */
 import { defineWorkflow, type OverlapPolicy, type RunSummary } from "raftwork";
-import { describe, expect } from "vitest";
-import {
-  errorOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const START = Date.UTC(2026, 0, 1);
 const SECOND = 1000;
@@ -57,39 +51,35 @@ function secondsOf(runs: readonly RunSummary[]): number[] {
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "creating a schedule again at each startup reuses it, and applies changed options",
-    async () => {
-      await using runtime = await openIn(mode, [report]);
-      const options = { scheduleId: "hourly", every: "1h", input: 0 } as const;
-      const hourly = await runtime.schedule(report, options);
-      await runtime.sleep("2.5h");
-      await runtime.restart();
-      await runtime.schedule(report, options);
-      await runtime.sleep("1h");
-      const runs = await settled(runtime);
-      expect(runs.map(({ workflowId }) => workflowId)).toEqual([
-        "hourly/2026-01-01T01:00:00Z",
-        "hourly/2026-01-01T02:00:00Z",
-        "hourly/2026-01-01T03:00:00Z",
-      ]);
-      const [first] = runs;
-      expect(await runtime.getRun(first?.workflowId ?? "").waitForCompletion()).toEqual({
-        scheduledTime: START + HOUR,
-        lastsMs: 0,
-      });
-      await runtime.schedule(report, { ...options, every: "2h", input: 1 });
-      expect(await hourly.describe()).toMatchObject({ every: 2 * HOUR, input: 1 });
-      await runtime.sleep("2h");
-      expect((await settled(runtime)).map(timeOf).at(-1)).toBe(START + 4 * HOUR);
-      expect((await runtime.listSchedules()).schedules).toHaveLength(1);
-      const names = (await runtime.listRuns()).runs.map(({ workflowName }) => workflowName);
-      expect(new Set(names)).toEqual(new Set(["report"]));
-      await hourly.delete();
-    },
-  );
+describeModes(MODES, (mode, test) => {
+  test("creating a schedule again at each startup reuses it, and applies changed options", async () => {
+    await using runtime = await openIn(mode, [report]);
+    const options = { scheduleId: "hourly", every: "1h", input: 0 } as const;
+    const hourly = await runtime.schedule(report, options);
+    await runtime.sleep("2.5h");
+    await runtime.restart();
+    await runtime.schedule(report, options);
+    await runtime.sleep("1h");
+    const runs = await settled(runtime);
+    expect(runs.map(({ workflowId }) => workflowId)).toEqual([
+      "hourly/2026-01-01T01:00:00Z",
+      "hourly/2026-01-01T02:00:00Z",
+      "hourly/2026-01-01T03:00:00Z",
+    ]);
+    const [first] = runs;
+    expect(await runtime.getRun(first?.workflowId ?? "").waitForCompletion()).toEqual({
+      scheduledTime: START + HOUR,
+      lastsMs: 0,
+    });
+    await runtime.schedule(report, { ...options, every: "2h", input: 1 });
+    expect(await hourly.describe()).toMatchObject({ every: 2 * HOUR, input: 1 });
+    await runtime.sleep("2h");
+    expect((await settled(runtime)).map(timeOf).at(-1)).toBe(START + 4 * HOUR);
+    expect((await runtime.listSchedules()).schedules).toHaveLength(1);
+    const names = (await runtime.listRuns()).runs.map(({ workflowName }) => workflowName);
+    expect(new Set(names)).toEqual(new Set(["report"]));
+    await hourly.delete();
+  });
 
   const policies: ReadonlyArray<
     readonly [OverlapPolicy, (runs: readonly RunSummary[], seconds: readonly number[]) => void]
@@ -147,7 +137,7 @@ describe.each(MODES)("$mode", (mode) => {
     ],
   ];
   for (const [overlap, check] of policies) {
-    scenario(mode, `scenario 156: ${overlap}, with runs of 3 s each second`, async () => {
+    test(`scenario 156: ${overlap}, with runs of 3 s each second`, async () => {
       await using runtime = await openIn(mode, [report]);
       const input = 3 * SECOND;
       const second = await runtime.schedule(report, {
@@ -164,65 +154,57 @@ describe.each(MODES)("$mode", (mode) => {
     });
   }
 
-  scenario(
-    mode,
-    "scenario 157: a schedule is paused, triggered, resumed, changed and deleted",
-    async () => {
-      await using runtime = await openIn(mode, [report]);
-      const daily = await runtime.schedule(report, {
-        scheduleId: "daily",
-        cron: "0 6 * * *",
-        input: 0,
-      });
-      expect((await daily.describe()).nextTimes).toEqual(
-        upTo(10).map((day) => START + (6 + 24 * day) * HOUR),
-      );
-      await daily.pause({ reason: "holidays" });
-      await runtime.sleep("3d");
-      expect(await daily.describe()).toMatchObject({ pauseReason: "holidays", nextTimes: [] });
-      expect(await runsOf(runtime)).toEqual([]);
-      const run = await daily.trigger();
-      expect(await run.waitForCompletion()).toMatchObject({ lastsMs: 0 });
-      await daily.update({ input: 5 });
-      await daily.resume();
-      await runtime.sleep("1d");
-      const runs = await settled(runtime);
-      expect(runs.map(({ workflowId }) => workflowId)).toEqual([
-        run.workflowId,
-        "daily/2026-01-04T06:00:00Z",
-      ]);
-      const regular = runtime.getRun(runs[1]?.workflowId ?? "");
-      expect(await regular.waitForCompletion()).toMatchObject({ lastsMs: 5 });
-      await daily.delete();
-      await runtime.sleep("2d");
-      expect(await runsOf(runtime)).toHaveLength(2);
-      expect((await errorOf(daily.describe())).code).toBe("ERR_SCHEDULE_NOT_FOUND");
-      expect((await runtime.listSchedules()).schedules).toEqual([]);
-    },
-  );
+  test("scenario 157: a schedule is paused, triggered, resumed, changed and deleted", async () => {
+    await using runtime = await openIn(mode, [report]);
+    const daily = await runtime.schedule(report, {
+      scheduleId: "daily",
+      cron: "0 6 * * *",
+      input: 0,
+    });
+    expect((await daily.describe()).nextTimes).toEqual(
+      upTo(10).map((day) => START + (6 + 24 * day) * HOUR),
+    );
+    await daily.pause({ reason: "holidays" });
+    await runtime.sleep("3d");
+    expect(await daily.describe()).toMatchObject({ pauseReason: "holidays", nextTimes: [] });
+    expect(await runsOf(runtime)).toEqual([]);
+    const run = await daily.trigger();
+    expect(await run.waitForCompletion()).toMatchObject({ lastsMs: 0 });
+    await daily.update({ input: 5 });
+    await daily.resume();
+    await runtime.sleep("1d");
+    const runs = await settled(runtime);
+    expect(runs.map(({ workflowId }) => workflowId)).toEqual([
+      run.workflowId,
+      "daily/2026-01-04T06:00:00Z",
+    ]);
+    const regular = runtime.getRun(runs[1]?.workflowId ?? "");
+    expect(await regular.waitForCompletion()).toMatchObject({ lastsMs: 5 });
+    await daily.delete();
+    await runtime.sleep("2d");
+    expect(await runsOf(runtime)).toHaveLength(2);
+    expect((await errorOf(daily.describe())).code).toBe("ERR_SCHEDULE_NOT_FOUND");
+    expect((await runtime.listSchedules()).schedules).toEqual([]);
+  });
 
-  scenario(
-    mode,
-    "scenario 157: a backfill of two past ranges starts each of their times once, the first and the last included",
-    async () => {
-      await using runtime = await openIn(mode, [report]);
-      await runtime.sleep("2d");
-      const hourly = await runtime.schedule(report, {
-        scheduleId: "hourly",
-        every: "1h",
-        input: 0,
-      });
-      await hourly.backfill({ from: START + 3 * HOUR, to: START + 6 * HOUR });
-      await hourly.backfill({ from: new Date(START + 5 * HOUR), to: START + 8 * HOUR });
-      await runtime.sleep("1m");
-      const runs = await settled(runtime);
-      expect(runs.map((run) => (timeOf(run) - START) / HOUR)).toEqual([3, 4, 5, 6, 7, 8]);
-      expect(mostAtOnce(runs)).toBeLessThanOrEqual(1);
-      await hourly.delete();
-    },
-  );
+  test("scenario 157: a backfill of two past ranges starts each of their times once, the first and the last included", async () => {
+    await using runtime = await openIn(mode, [report]);
+    await runtime.sleep("2d");
+    const hourly = await runtime.schedule(report, {
+      scheduleId: "hourly",
+      every: "1h",
+      input: 0,
+    });
+    await hourly.backfill({ from: START + 3 * HOUR, to: START + 6 * HOUR });
+    await hourly.backfill({ from: new Date(START + 5 * HOUR), to: START + 8 * HOUR });
+    await runtime.sleep("1m");
+    const runs = await settled(runtime);
+    expect(runs.map((run) => (timeOf(run) - START) / HOUR)).toEqual([3, 4, 5, 6, 7, 8]);
+    expect(mostAtOnce(runs)).toBeLessThanOrEqual(1);
+    await hourly.delete();
+  });
 
-  scenario(mode, "scenario 158: 02:30 in Berlin, on the days when clocks change", async () => {
+  test("scenario 158: 02:30 in Berlin, on the days when clocks change", async () => {
     const days = [
       ["2026-03-28T12:00Z", ["2026-03-29T01:00:00Z", "2026-03-30T00:30:00Z"]],
       ["2026-10-24T12:00Z", ["2026-10-25T00:30:00Z", "2026-10-26T01:30:00Z"]],
@@ -242,33 +224,29 @@ describe.each(MODES)("$mode", (mode) => {
     }
   });
 
-  scenario(
-    mode,
-    "scenario 159: after an hour of downtime, the runs of the last ten minutes are caught up in order",
-    async () => {
-      await using runtime = await openIn(mode, [report]);
-      const minutely = await runtime.schedule(report, {
-        scheduleId: "minutely",
-        cron: "* * * * *",
-        catchUp: "10m",
-        input: 0,
-      });
-      await runtime.sleep("2.5m");
-      await runtime.restart({ downtime: "1h" });
-      await runtime.sleep("10s");
-      const runs = await settled(runtime);
-      await minutely.delete();
-      expect(runs.map((run) => (timeOf(run) - START) / 60_000)).toEqual([
-        1,
-        2,
-        ...upTo(10).map((minute) => minute + 53),
-      ]);
-      const starts = runs.map(({ startedAt }) => startedAt);
-      expect(starts).toEqual(starts.toSorted((one, other) => one - other));
-    },
-  );
+  test("scenario 159: after an hour of downtime, the runs of the last ten minutes are caught up in order", async () => {
+    await using runtime = await openIn(mode, [report]);
+    const minutely = await runtime.schedule(report, {
+      scheduleId: "minutely",
+      cron: "* * * * *",
+      catchUp: "10m",
+      input: 0,
+    });
+    await runtime.sleep("2.5m");
+    await runtime.restart({ downtime: "1h" });
+    await runtime.sleep("10s");
+    const runs = await settled(runtime);
+    await minutely.delete();
+    expect(runs.map((run) => (timeOf(run) - START) / 60_000)).toEqual([
+      1,
+      2,
+      ...upTo(10).map((minute) => minute + 53),
+    ]);
+    const starts = runs.map(({ startedAt }) => startedAt);
+    expect(starts).toEqual(starts.toSorted((one, other) => one - other));
+  });
 
-  scenario(mode, "a run that blocks its schedule needs attention until it ends", async () => {
+  test("a run that blocks its schedule needs attention until it ends", async () => {
     await using runtime = await openIn(mode, [report]);
     const options = { scheduleId: "hourly", every: "1h", input: 10.5 * HOUR } as const;
     const hourly = await runtime.schedule(report, options);
@@ -286,31 +264,25 @@ describe.each(MODES)("$mode", (mode) => {
     await hourly.delete();
   });
 
-  scenario(
-    mode,
-    "a schedule outlives its history, and waits for a workflow that is not registered yet",
-    async () => {
-      await using runtime = await openIn(mode, [report], { historyEventsMax: 60 });
-      const options = {
-        scheduleId: "second",
-        every: "1s",
-        overlap: "bufferAll",
-        input: 0,
-      } as const;
-      const second = await runtime.schedule(report, options);
-      await runtime.sleep("40.5s");
-      await runtime.restart({ workflows: [] });
-      await runtime.sleep("5s");
-      await runtime.restart({ workflows: [report] });
-      await runtime.sleep("20s");
-      await second.delete();
-      const seconds = secondsOf(await settled(runtime));
-      expect(seconds).toEqual(upTo(seconds.length));
-      expect(seconds.length).toBeGreaterThan(60);
-      const { runNumber } = await runtime.getRun("schedule:second").describe();
-      expect(runNumber).toBeGreaterThan(2);
-    },
-  );
+  test("a schedule outlives its history, and waits for a workflow that is not registered yet", async () => {
+    await using runtime = await openIn(mode, [report], { historyEventsMax: 60 });
+    const options = {
+      scheduleId: "second",
+      every: "1s",
+      overlap: "bufferAll",
+      input: 0,
+    } as const;
+    const second = await runtime.schedule(report, options);
+    await runtime.sleep("40.5s");
+    await runtime.restart({ workflows: [] });
+    await runtime.sleep("5s");
+    await runtime.restart({ workflows: [report] });
+    await runtime.sleep("20s");
+    await second.delete();
+    const seconds = secondsOf(await settled(runtime));
+    expect(seconds).toEqual(upTo(seconds.length));
+    expect(seconds.length).toBeGreaterThan(60);
+    const { runNumber } = await runtime.getRun("schedule:second").describe();
+    expect(runNumber).toBeGreaterThan(2);
+  });
 });
-
-scenariosAreWhole();

@@ -1,16 +1,9 @@
 /** Goal: updates, queries and promises refuse what does not fit their schemas. Method: one node and three, in every mode. */
 import { defineWorkflow, query, update, ValidationError } from "raftwork";
-import { describe, expect } from "vitest";
+import { expect } from "vitest";
 import { z } from "zod";
-import {
-  CALL_MODES,
-  errorOf,
-  eventsOf,
-  openIn,
-  scenario,
-  scenariosAreWhole,
-  withPostgres,
-} from "./modes.ts";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
 
 /** Not idempotent, so a schema that is applied twice shows. */
 const cents = z.number().transform((euros) => euros * 100);
@@ -55,40 +48,32 @@ const bidder = defineWorkflow({ name: "bidder", version: 1 }, async (ctx, id: st
   return refusal;
 });
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(
-    mode,
-    "an update that does not fit is refused, and validator and handler get the schema's output",
-    async () => {
-      await using runtime = await openIn(mode, [account]);
-      const run = await runtime.startWorkflow(account, undefined, { workflowId: "ada" });
-      expect(await run.update("topUp", 2)).toBe(200);
-      const before = await eventsOf(run);
-      const refused = await errorOf(runtime.getRun("ada").update("topUp", "5"));
-      expect(refused).toBeInstanceOf(ValidationError);
-      expect(refused).toMatchObject({ field: 'input of update "topUp"', issues: [{ path: "" }] });
-      expect(await errorOf(run.update("topUp", 11))).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
-      expect(await eventsOf(run)).toEqual(before);
-      await runtime.restart();
-      expect(await run.update("topUp", 3)).toBe(500);
-    },
-  );
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("an update that does not fit is refused, and validator and handler get the schema's output", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, undefined, { workflowId: "ada" });
+    expect(await run.update("topUp", 2)).toBe(200);
+    const before = await eventsOf(run);
+    const refused = await errorOf(runtime.getRun("ada").update("topUp", "5"));
+    expect(refused).toBeInstanceOf(ValidationError);
+    expect(refused).toMatchObject({ field: 'input of update "topUp"', issues: [{ path: "" }] });
+    expect(await errorOf(run.update("topUp", 11))).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
+    expect(await eventsOf(run)).toEqual(before);
+    await runtime.restart();
+    expect(await run.update("topUp", 3)).toBe(500);
+  });
 
-  scenario(
-    mode,
-    "an update is checked before its run executes, and when its id is used again after a refusal",
-    async () => {
-      await using runtime = await openIn(mode, [account]);
-      const send = (input: unknown) =>
-        runtime.getRun("ada").startUpdate("topUp", { input, updateId: "u" });
-      expect(await errorOf(send("5"))).toMatchObject({ code: "ERR_WORKFLOW_NOT_FOUND" });
-      await runtime.startWorkflow(account, undefined, { workflowId: "ada", startDelay: "1m" });
-      expect(await errorOf(send("5"))).toBeInstanceOf(ValidationError);
-      expect(await (await send(5)).result()).toBe(500);
-    },
-  );
+  test("an update is checked before its run executes, and when its id is used again after a refusal", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const send = (input: unknown) =>
+      runtime.getRun("ada").startUpdate("topUp", { input, updateId: "u" });
+    expect(await errorOf(send("5"))).toMatchObject({ code: "ERR_WORKFLOW_NOT_FOUND" });
+    await runtime.startWorkflow(account, undefined, { workflowId: "ada", startDelay: "1m" });
+    expect(await errorOf(send("5"))).toBeInstanceOf(ValidationError);
+    expect(await (await send(5)).result()).toBe(500);
+  });
 
-  scenario(mode, "an update that races with the start of its run is checked too", async () => {
+  test("an update that races with the start of its run is checked too", async () => {
     await using runtime = await openIn(mode, [account]);
     const sent = errorOf(runtime.getRun("ada").update("topUp", "5"));
     const run = await runtime.startWorkflow(account, undefined, { workflowId: "ada" });
@@ -96,41 +81,33 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(await run.update("topUp", 1)).toBe(100);
   });
 
-  scenario(
-    mode,
-    "a query is checked by an asynchronous schema, also after its run has ended",
-    async () => {
-      await using runtime = await openIn(mode, [account]);
-      const run = await runtime.startWorkflow(account);
-      await run.update("topUp", 2);
-      expect([await run.query("covers", 2), await run.query("covers", 3)]).toEqual([true, false]);
-      await run.signal("close");
-      await run.waitForCompletion();
-      expect(await errorOf(run.query("covers", -1))).toBeInstanceOf(ValidationError);
-    },
-  );
+  test("a query is checked by an asynchronous schema, also after its run has ended", async () => {
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account);
+    await run.update("topUp", 2);
+    expect([await run.query("covers", 2), await run.query("covers", 3)]).toEqual([true, false]);
+    await run.signal("close");
+    await run.waitForCompletion();
+    expect(await errorOf(run.query("covers", -1))).toBeInstanceOf(ValidationError);
+  });
 
-  scenario(
-    mode,
-    "a promise stays open after a value that does not fit, from a caller or from a run",
-    async () => {
-      await using runtime = await openIn(mode, [offer, bidder]);
-      const run = await runtime.startWorkflow(offer, false);
-      const id = String(await run.query("id"));
-      await runtime.restart();
-      const refused = await errorOf(runtime.resolvePromise(id, "7"));
-      expect(refused).toBeInstanceOf(ValidationError);
-      expect(refused).toMatchObject({ field: 'value of promise "price"' });
-      const unmarked = `rwp_${Buffer.from(id.slice(4), "base64url").subarray(0, -2).toString("base64url")}`;
-      expect((await errorOf(runtime.resolvePromise(unmarked, "7"))).code).toBe(
-        "ERR_PROMISE_NOT_FOUND",
-      );
-      expect(await runtime.runWorkflow(bidder, id)).toContain('value of promise "price"');
-      expect(await run.waitForCompletion()).toBe(700);
-    },
-  );
+  test("a promise stays open after a value that does not fit, from a caller or from a run", async () => {
+    await using runtime = await openIn(mode, [offer, bidder]);
+    const run = await runtime.startWorkflow(offer, false);
+    const id = String(await run.query("id"));
+    await runtime.restart();
+    const refused = await errorOf(runtime.resolvePromise(id, "7"));
+    expect(refused).toBeInstanceOf(ValidationError);
+    expect(refused).toMatchObject({ field: 'value of promise "price"' });
+    const unmarked = `rwp_${Buffer.from(id.slice(4), "base64url").subarray(0, -2).toString("base64url")}`;
+    expect((await errorOf(runtime.resolvePromise(unmarked, "7"))).code).toBe(
+      "ERR_PROMISE_NOT_FOUND",
+    );
+    expect(await runtime.runWorkflow(bidder, id)).toContain('value of promise "price"');
+    expect(await run.waitForCompletion()).toBe(700);
+  });
 
-  scenario(mode, "the link of a failed run is checked when it settles the fork", async () => {
+  test("the link of a failed run is checked when it settles the fork", async () => {
     await using runtime = await openIn(mode, [offer]);
     const run = await runtime.startWorkflow(offer, true);
     await errorOf(run.waitForCompletion());
@@ -141,5 +118,3 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(await fork.waitForCompletion()).toBe(700);
   });
 });
-
-scenariosAreWhole();

@@ -1,16 +1,9 @@
 /** Goal: scenarios of searching runs by their properties and attributes. Method: one node and three, in every mode. */
 import { defineWorkflow, type RunFilter, type RunSummary } from "raftwork";
-import { describe, expect } from "vitest";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
 import { IS_SLOW } from "../support/suite.ts";
-import {
-  errorOf,
-  eventsOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-} from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 /** Number of runs that start while others are listed. */
 const NEWCOMERS = IS_SLOW ? 1000 : 16;
@@ -21,8 +14,8 @@ async function idsOf(runtime: ScenarioRuntime, filter: RunFilter): Promise<strin
   return runs.map(({ workflowId }) => workflowId);
 }
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "scenario 160: pages are stable while runs start, and counts agree", async () => {
+describeModes(MODES, (mode, test) => {
+  test("scenario 160: pages are stable while runs start, and counts agree", async () => {
     const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, at: number) => {
       if (at % 3 === 0) throw new RangeError("sold out");
       if (at % 3 === 1) await ctx.sleep("1d");
@@ -103,94 +96,81 @@ describe.each(MODES)("$mode", (mode) => {
     expect(byCustomer).toEqual({ "c-0": 10, "c-1": 10 });
   });
 
-  scenario(
-    mode,
-    "scenario 161: a run changes its attributes, and keeps them when it continues as new",
-    async () => {
-      const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx, round: number) => {
-        if (round === 2) {
-          await ctx.waitForSignal("go");
-          return "delivered";
-        }
-        const size = { width: 3 } as never;
-        const refused = await ctx
-          .step("try", () => 1)
-          .then(async () => {
-            try {
-              await ctx.setAttributes({ size });
-            } catch (error) {
-              return String(error);
-            }
-            return "taken";
-          });
-        await ctx.setAttributes({ refused });
-        // Not awaited individually: the last one still wins.
-        void ctx.setAttributes({ stage: "weighed" });
-        void ctx.setAttributes({ stage: "labelled", total: 12 });
-        await ctx.setAttributes({ stage: "packed", tags: ["gift", "red"], hold: null, box: null });
-        return ctx.continueAsNew(2);
-      });
-      await using runtime = await openIn(mode, [parcel]);
-      const run = await runtime.startWorkflow(parcel, 1, {
-        workflowId: "parcel-7",
-        attributes: {
-          customer: "c-7",
-          hold: true,
-          stage: "new",
-          box: { width: 3 },
-          note: { by: "Ada" },
-        },
-      });
-      await runtime.sleep("1s");
-      await runtime.restart();
-      const { attributes, runNumber } = await run.describe();
-      expect(runNumber).toBe(2);
-      expect(attributes).toEqual({
+  test("scenario 161: a run changes its attributes, and keeps them when it continues as new", async () => {
+    const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx, round: number) => {
+      if (round === 2) {
+        await ctx.waitForSignal("go");
+        return "delivered";
+      }
+      const size = { width: 3 } as never;
+      const refused = await ctx
+        .step("try", () => 1)
+        .then(async () => {
+          try {
+            await ctx.setAttributes({ size });
+          } catch (error) {
+            return String(error);
+          }
+          return "taken";
+        });
+      await ctx.setAttributes({ refused });
+      // Not awaited individually: the last one still wins.
+      void ctx.setAttributes({ stage: "weighed" });
+      void ctx.setAttributes({ stage: "labelled", total: 12 });
+      await ctx.setAttributes({ stage: "packed", tags: ["gift", "red"], hold: null, box: null });
+      return ctx.continueAsNew(2);
+    });
+    await using runtime = await openIn(mode, [parcel]);
+    const run = await runtime.startWorkflow(parcel, 1, {
+      workflowId: "parcel-7",
+      attributes: {
         customer: "c-7",
-        stage: "packed",
+        hold: true,
+        stage: "new",
+        box: { width: 3 },
         note: { by: "Ada" },
-        refused: expect.stringMatching(/setAttributes\.size.*a string, a finite number/) as string,
-        total: 12,
-        tags: ["gift", "red"],
-      });
-      for (const found of [
-        { customer: "c-7" },
-        { stage: "packed", total: { from: 12, below: 13 } },
-        { tags: "gift" },
-        { stage: ["sent", "packed"] },
-        { customer: { prefix: "c-" }, hold: null },
-      ]) {
-        expect(await idsOf(runtime, { status: "running", attributes: found })).toEqual([
-          "parcel-7",
-        ]);
-      }
-      for (const gone of [
-        { hold: true },
-        { stage: "new" },
-        { stage: "labelled" },
-        { total: "12" },
-      ]) {
-        expect(await idsOf(runtime, { status: "running", attributes: gone })).toEqual([]);
-      }
-      await run.signal("go");
-      expect(await run.waitForCompletion()).toBe("delivered");
-      expect(await idsOf(runtime, { status: "completed", attributes: { tags: "red" } })).toEqual([
-        "parcel-7",
-      ]);
-      expect(await eventsOf(runtime.getRun("parcel-7", { runNumber: 1 }))).toEqual([
-        "RunStart",
-        "Checkpoint step:try#0",
-        "AttributesSet attributes#0",
-        "AttributesSet attributes#1",
-        "AttributesSet attributes#2",
-        "AttributesSet attributes#3",
-        "RunContinueAsNew",
-      ]);
-      const error = await errorOf(runtime.listRuns({ attributes: { total: Number.NaN } }));
-      expect(error).toMatchObject({ code: "ERR_INVALID_ARGUMENT" });
-      expect(error.message).toContain("listRuns.attributes.total to be a finite number, got NaN");
-    },
-  );
+      },
+    });
+    await runtime.sleep("1s");
+    await runtime.restart();
+    const { attributes, runNumber } = await run.describe();
+    expect(runNumber).toBe(2);
+    expect(attributes).toEqual({
+      customer: "c-7",
+      stage: "packed",
+      note: { by: "Ada" },
+      refused: expect.stringMatching(/setAttributes\.size.*a string, a finite number/) as string,
+      total: 12,
+      tags: ["gift", "red"],
+    });
+    for (const found of [
+      { customer: "c-7" },
+      { stage: "packed", total: { from: 12, below: 13 } },
+      { tags: "gift" },
+      { stage: ["sent", "packed"] },
+      { customer: { prefix: "c-" }, hold: null },
+    ]) {
+      expect(await idsOf(runtime, { status: "running", attributes: found })).toEqual(["parcel-7"]);
+    }
+    for (const gone of [{ hold: true }, { stage: "new" }, { stage: "labelled" }, { total: "12" }]) {
+      expect(await idsOf(runtime, { status: "running", attributes: gone })).toEqual([]);
+    }
+    await run.signal("go");
+    expect(await run.waitForCompletion()).toBe("delivered");
+    expect(await idsOf(runtime, { status: "completed", attributes: { tags: "red" } })).toEqual([
+      "parcel-7",
+    ]);
+    expect(await eventsOf(runtime.getRun("parcel-7", { runNumber: 1 }))).toEqual([
+      "RunStart",
+      "Checkpoint step:try#0",
+      "AttributesSet attributes#0",
+      "AttributesSet attributes#1",
+      "AttributesSet attributes#2",
+      "AttributesSet attributes#3",
+      "RunContinueAsNew",
+    ]);
+    const error = await errorOf(runtime.listRuns({ attributes: { total: Number.NaN } }));
+    expect(error).toMatchObject({ code: "ERR_INVALID_ARGUMENT" });
+    expect(error.message).toContain("listRuns.attributes.total to be a finite number, got NaN");
+  });
 });
-
-scenariosAreWhole();

@@ -1,7 +1,8 @@
 /** Goal: a function reads its own assignments, beside validators, handlers and cancellations. Method: one node and three, in every mode. */
 import { defineWorkflow, update } from "raftwork";
-import { describe, expect } from "vitest";
-import { errorOf, MODES, openIn, scenario } from "./modes.ts";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 const account = defineWorkflow(
   { name: "account", version: 1, updates: { withdraw: update<(cents: number) => number>() } },
@@ -18,8 +19,8 @@ const account = defineWorkflow(
   },
 );
 
-describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "a validator sees the assignments of the updates before it", async () => {
+describeModes(MODES, (mode, test) => {
+  test("a validator sees the assignments of the updates before it", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account);
     await runtime.sleep("1s");
@@ -31,65 +32,53 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.waitForCompletion()).toBe(20);
   });
 
-  scenario(
-    mode,
-    "an update with start waits for a handler that is registered after a variable",
-    async () => {
-      const slow = defineWorkflow(
-        { name: "slow", version: 1, updates: { read: update<() => number>() } },
-        async (ctx) => {
-          const rate = await ctx.replicatedVar("rate", (step) =>
-            step.attempt > 1 ? 7 : Promise.reject(new Error("busy")),
-          );
-          const count = await ctx.replicatedVar("count", 1);
-          ctx.onUpdate("read", { handle: async () => rate.value + count.value });
-          await ctx.waitForSignal("close");
-        },
-      );
-      await using runtime = await openIn(mode, [account, slow]);
-      expect(await runtime.updateWithStart(account, { workflowId: "a" }, "withdraw", 30)).toBe(70);
-      expect(await runtime.updateWithStart(slow, { workflowId: "s" }, "read")).toBe(8);
-    },
-  );
+  test("an update with start waits for a handler that is registered after a variable", async () => {
+    const slow = defineWorkflow(
+      { name: "slow", version: 1, updates: { read: update<() => number>() } },
+      async (ctx) => {
+        const rate = await ctx.replicatedVar("rate", (step) =>
+          step.attempt > 1 ? 7 : Promise.reject(new Error("busy")),
+        );
+        const count = await ctx.replicatedVar("count", 1);
+        ctx.onUpdate("read", { handle: async () => rate.value + count.value });
+        await ctx.waitForSignal("close");
+      },
+    );
+    await using runtime = await openIn(mode, [account, slow]);
+    expect(await runtime.updateWithStart(account, { workflowId: "a" }, "withdraw", 30)).toBe(70);
+    expect(await runtime.updateWithStart(slow, { workflowId: "s" }, "read")).toBe(8);
+  });
 
-  scenario(
-    mode,
-    "an update without a handler is refused once the variables have their values",
-    async () => {
-      const deaf = defineWorkflow(
-        { name: "deaf", version: 1, updates: { read: update<() => number>() } },
-        async (ctx) => {
-          await ctx.replicatedVar("count", 1);
-          await ctx.waitForSignal("close");
-        },
-      );
-      await using runtime = await openIn(mode, [deaf]);
-      const error = await errorOf(runtime.updateWithStart(deaf, { workflowId: "d" }, "read"));
-      expect(error.name).toBe("HandlerNotFoundError");
-    },
-  );
+  test("an update without a handler is refused once the variables have their values", async () => {
+    const deaf = defineWorkflow(
+      { name: "deaf", version: 1, updates: { read: update<() => number>() } },
+      async (ctx) => {
+        await ctx.replicatedVar("count", 1);
+        await ctx.waitForSignal("close");
+      },
+    );
+    await using runtime = await openIn(mode, [deaf]);
+    const error = await errorOf(runtime.updateWithStart(deaf, { workflowId: "d" }, "read"));
+    expect(error.name).toBe("HandlerNotFoundError");
+  });
 
-  scenario(
-    mode,
-    "the result and describe() include an assignment that nobody awaited",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const balance = await ctx.replicatedVar("balance", 100);
-        ctx.onSignal<number>("deposit", (_scope, cents) => {
-          void balance.update((before) => before + cents);
-        });
-        await ctx.condition(() => balance.value > 100);
-        return balance.value;
+  test("the result and describe() include an assignment that nobody awaited", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const balance = await ctx.replicatedVar("balance", 100);
+      ctx.onSignal<number>("deposit", (_scope, cents) => {
+        void balance.update((before) => before + cents);
       });
-      await using runtime = await openIn(mode, [workflow]);
-      const run = await runtime.startWorkflow(workflow);
-      await run.signal("deposit", 50);
-      expect(await run.waitForCompletion()).toBe(150);
-      expect((await run.describe()).variables).toEqual({ balance: 150 });
-    },
-  );
+      await ctx.condition(() => balance.value > 100);
+      return balance.value;
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await run.signal("deposit", 50);
+    expect(await run.waitForCompletion()).toBe(150);
+    expect((await run.describe()).variables).toEqual({ balance: 150 });
+  });
 
-  scenario(mode, "the next run gets a deposit whose handler is still assigning it", async () => {
+  test("the next run gets a deposit whose handler is still assigning it", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, given: number) => {
       if (ctx.runNumber > 1) return given;
       const balance = await ctx.replicatedVar("balance", given);
@@ -107,7 +96,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.waitForCompletion()).toBe(150);
   });
 
-  scenario(mode, "after a cancellation only a shielded scope can assign", async () => {
+  test("after a cancellation only a shielded scope can assign", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const status = await ctx.replicatedVar("status", "new");
       await ctx.sleep("1d").catch(() => {});
@@ -125,45 +114,37 @@ describe.each(MODES)("$mode", (mode) => {
     expect((await run.describe()).variables).toEqual({ status: "released" });
   });
 
-  scenario(
-    mode,
-    "an assignment that a cancellation overtakes is committed and resolves",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const controller = new AbortController();
-        const { signal: abortSignal } = controller;
-        const assign = async (scope: typeof ctx): Promise<string> => {
-          const status = await scope.replicatedVar("status", "new");
-          const assigned = status.set("accepted");
-          controller.abort();
-          await assigned;
-          return status.value;
-        };
-        return ctx.scope("part", assign, { abortSignal });
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      expect(await runtime.runWorkflow(workflow)).toBe("accepted");
-    },
-  );
+  test("an assignment that a cancellation overtakes is committed and resolves", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const controller = new AbortController();
+      const { signal: abortSignal } = controller;
+      const assign = async (scope: typeof ctx): Promise<string> => {
+        const status = await scope.replicatedVar("status", "new");
+        const assigned = status.set("accepted");
+        controller.abort();
+        await assigned;
+        return status.value;
+      };
+      return ctx.scope("part", assign, { abortSignal });
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    expect(await runtime.runWorkflow(workflow)).toBe("accepted");
+  });
 
-  scenario(
-    mode,
-    "a value that is too large shows until it is refused, and then the one before it",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const text = await ctx.replicatedVar("text", "a");
-        const large = "x".repeat(1_100_000);
-        const assigned = Promise.allSettled([text.set("bb"), text.set(large), text.set(large)]);
-        const before = text.value.length;
-        return [before, (await assigned).map(({ status }) => status), text.value];
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const statuses = ["fulfilled", "rejected", "rejected"];
-      expect(await runtime.runWorkflow(workflow)).toEqual([1_100_000, statuses, "bb"]);
-    },
-  );
+  test("a value that is too large shows until it is refused, and then the one before it", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const text = await ctx.replicatedVar("text", "a");
+      const large = "x".repeat(1_100_000);
+      const assigned = Promise.allSettled([text.set("bb"), text.set(large), text.set(large)]);
+      const before = text.value.length;
+      return [before, (await assigned).map(({ status }) => status), text.value];
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const statuses = ["fulfilled", "rejected", "rejected"];
+    expect(await runtime.runWorkflow(workflow)).toEqual([1_100_000, statuses, "bb"]);
+  });
 
-  scenario(mode, "the name of a variable whose first value failed is free", async () => {
+  test("the name of a variable whose first value failed is free", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const retry = { nonRetryableErrors: [RangeError] };
       const rate = await ctx

@@ -2,6 +2,7 @@
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, onTestFinished, test } from "vitest";
+import { errorOf } from "../support/promises.ts";
 
 const report = defineWorkflow(
   {
@@ -25,13 +26,6 @@ async function open(): Promise<TestRuntime> {
   const runtime = await TestRuntime.open({ workflows: [report] });
   onTestFinished(() => runtime.close());
   return runtime;
-}
-
-async function errorOf(promise: Promise<unknown>): Promise<Error & { readonly code?: string }> {
-  return promise.then(
-    () => expect.unreachable("it was taken"),
-    (error: Error) => error,
-  );
 }
 
 test("each invalid option is reported with its value, and nothing is written", async () => {

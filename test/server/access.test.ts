@@ -2,9 +2,8 @@
  * Goal: each caller can do exactly what its role allows. Method: tokens of each role against every route; requests like those from pages
  * of other sites.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { request } from "node:http";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineWorkflow } from "raftwork";
 import type { Role } from "raftwork/server";
@@ -13,6 +12,7 @@ import { ROUTES } from "../../src/server/routes.ts";
 import { checkServeOptions, type ServeOptions } from "../../src/server/serve-options.ts";
 import { mayDo, newToken, ROLES, Tokens } from "../../src/server/tokens.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -22,7 +22,7 @@ const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("go");
 });
 
-const directory = mkdtempSync(join(tmpdir(), "raftwork-tokens-"));
+const directory = suiteDirectory();
 const tokensFile = join(directory, "tokens.yaml");
 const tokens = Object.fromEntries(
   ROLES.map((role) => [role, newToken({ name: `${role} token`, role })]),
@@ -40,7 +40,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await served[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true, force: true });
 });
 
 const guarded = ROUTES.flatMap(({ method, path, role }) =>

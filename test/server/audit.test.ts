@@ -1,17 +1,17 @@
 // Goal: audit lines are chained, and `audit verify` names the first line that breaks a chain. Method: lines in the default logger's format,
 // edited and written to files. test/processes/secure-links.slow.ts runs the command itself.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { verifyAudit } from "../../src/cli/audit.ts";
 import type { CommandError } from "../../src/cli/command-error.ts";
 import { defaultLogger } from "../../src/runtime/options/logging.ts";
 import { openAuditChain } from "../../src/server/audit-chain.ts";
 import type { Logger } from "../../src/util/logger.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { openServed } from "./support/served.ts";
 
 const KEY = "0123456789abcdef0123456789abcdef";
@@ -20,11 +20,10 @@ let directory = "";
 let keyFile = "";
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), "raftwork-audit-"));
+  directory = temporaryDirectory();
   keyFile = join(directory, "key");
   writeFileSync(keyFile, `${KEY}\r\n`);
 });
-afterEach(() => rmSync(directory, { recursive: true }));
 
 function loggerInto(lines: string[]): Logger {
   return defaultLogger("info", "json", { write: (line) => void lines.push(line) });

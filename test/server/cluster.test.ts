@@ -1,13 +1,13 @@
 // Goal: administrators change the cluster over HTTP, and the audit log records who did. Method: two real nodes with a server, and the log
 // lines of a process with the default logger.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
 import { loadConfig } from "raftwork/config";
 import { serve } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
 import { checkOptions } from "../../src/runtime/options.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
@@ -16,7 +16,7 @@ import { got } from "./support/served.ts";
 slowTest(
   "leadership is transferred, a node is removed and the last one stays, each with an audit line",
   async () => {
-    const directory = mkdtempSync(join(tmpdir(), "raftwork-members-"));
+    const directory = temporaryDirectory();
     const lines: LogLine[] = [];
     const open = (nodeId: string, join_: readonly string[]): Promise<WorkflowRuntime> =>
       WorkflowRuntime.open({
@@ -32,7 +32,6 @@ slowTest(
     onTestFinished(async () => {
       await birch.close();
       await amber.close();
-      rmSync(directory, { recursive: true, force: true });
     });
     const { url } = await serve(amber, { port: 0 });
     const api = (method: string, path: string, body?: object): ReturnType<typeof got> =>
@@ -94,11 +93,10 @@ test("audit lines are written at every level except silent, and to a custom logg
 });
 
 slowTest("a learner under a configured votersMax is ready, and takes over on request", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-learner-"));
+  const directory = temporaryDirectory();
   const nodes: WorkflowRuntime[] = [];
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()));
-    rmSync(directory, { recursive: true, force: true });
   });
   const file = join(directory, "raftwork.yaml");
   writeFileSync(file, "listen.port: 0\ncluster: { replaceVoterAfter: 10 min }");

@@ -1,16 +1,16 @@
 /** Goal: pages of the origins in `cors` may call the API with a token, and with nothing else. Method: a node, and a browser's headers. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ServeOptions, serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { newToken } from "../../src/server/tokens.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const origin = "https://admin.example.com";
 const { token, line } = newToken({ name: "ada", role: "operate" });
 const authorization = `Bearer ${token}`;
-const directory = mkdtempSync(join(tmpdir(), "raftwork-cors-"));
+const directory = suiteDirectory();
 const tokensFile = join(directory, "tokens.yaml");
 
 let served: Served;
@@ -22,7 +22,6 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await served[Symbol.asyncDispose]();
-  rmSync(directory, { recursive: true });
 });
 
 test("a listed origin gets its preflight, and may read and change with a token", async () => {

@@ -1,18 +1,15 @@
 // Goal: a list never says "Running" of an idle run that has left the cache. Method: a real node that evicts at once.
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { type RunsAnswer, serve } from "raftwork/server";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { got } from "./support/served.ts";
 
 const idle = defineWorkflow({ name: "idle", version: 1 }, async (ctx) => ctx.waitForSignal("go"));
 
 test("an evicted run is waiting", async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), "raftwork-evicted-"));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory();
   const options = { dataDir, workflows: [idle], idleEviction: "50ms", logLevel: "silent" } as const;
   await using runtime = await WorkflowRuntime.open(options);
   const { url } = await serve(runtime, { port: 0 });

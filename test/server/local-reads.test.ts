@@ -6,6 +6,7 @@ import { defineWorkflow, NoQuorumError, type ReadOptions, type WorkflowRuntime }
 import { serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { StateHost } from "../../src/workflow/apply/state-host.ts";
+import { collect } from "../support/promises.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const greet = defineWorkflow({ name: "greet", version: 1 }, async (ctx) =>
@@ -24,18 +25,12 @@ afterAll(async () => {
   await served[Symbol.asyncDispose]();
 });
 
-async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const found: T[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 type Read = (runtime: WorkflowRuntime, options: ReadOptions) => Promise<unknown>;
 
 test.each<[string, Read, unknown]>([
   ["describe", (node, how) => node.getRun("g").describe(how), { status: "completed" }],
-  ["history", (node, how) => all(node.getRun("g").history(how)), { length: 3 }],
-  ["stream", (node, how) => all(node.getRun("g").stream("log", how)), [{ chunk: "hello" }]],
+  ["history", (node, how) => collect(node.getRun("g").history(how)), { length: 3 }],
+  ["stream", (node, how) => collect(node.getRun("g").stream("log", how)), [{ chunk: "hello" }]],
   ["listRuns", (node, how) => node.listRuns({}, how), { runs: [{ workflowId: "g" }] }],
   ["countRuns", (node, how) => node.countRuns({}, how), 1],
   ["countRuns by", (node, how) => node.countRuns({}, { by: "status", ...how }), { completed: 1 }],

@@ -1,12 +1,12 @@
 // Goal: Prometheus parses our metrics and accepts their names. Method: `promtool check metrics` on the output of a node that has run a
 // workflow. The process metrics come from prom-client, which names some of them in its own way. promtool also checks and tests the alert rules.
 import { execFile } from "node:child_process";
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineWorkflow } from "raftwork";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { got, openServed } from "./support/served.ts";
 
 const MISSING =
@@ -97,8 +97,7 @@ test("the alert fires for a failed run, and clears when the run is dismissed", a
       },
     ],
   };
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-alerts-"));
-  onTestFinished(() => rm(directory, { recursive: true }));
+  const directory = temporaryDirectory();
   const file = join(directory, "cases.yaml");
   await writeFile(file, JSON.stringify(cases));
   expect(await promtool(["test", "rules", file])).toEqual({

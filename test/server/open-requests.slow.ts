@@ -2,21 +2,20 @@
  * Goal: streams and long waits end when their credentials do, and when a server closes. Method: real nodes, frameworks and connections.
  */
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, createServer as createTcpServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fastify from "fastify";
 import type { ServeOptions } from "raftwork/server";
-import { afterAll, expect, test, vi } from "vitest";
+import { expect, test, vi } from "vitest";
 import { STREAMS_MAX } from "../../src/server/open-requests.ts";
 import { newToken } from "../../src/server/tokens.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { openAll, waits } from "./support/open-all.ts";
 import { openServed, type Served } from "./support/served.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "raftwork-open-"));
-afterAll(() => rmSync(directory, { recursive: true }));
+const directory = suiteDirectory();
 
 async function withRun(options: ServeOptions = {}): Promise<Served> {
   const served = await openServed([waits], options);

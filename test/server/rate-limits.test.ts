@@ -1,17 +1,16 @@
 /** Goal: a caller with a rate is refused beyond it, and no other caller is. Method: HTTP against one node, with a fake `Date`. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { checkServeOptions } from "../../src/server/serve-options.ts";
 import { newToken, Tokens } from "../../src/server/tokens.ts";
 import { silentLogger } from "../../src/util/logger.ts";
+import { suiteDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { openServed, type Served } from "./support/served.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "raftwork-rates-"));
+const directory = suiteDirectory();
 const tokensFile = join(directory, "tokens.yaml");
-afterAll(() => rmSync(directory, { recursive: true }));
 
 const bearer = ({ token }: { token: string }) => ({ authorization: `Bearer ${token}` });
 

@@ -1,9 +1,6 @@
 // Goal: the answer for one run has the stack of its error, its family, what its steps are doing and what it asks, and hides values from
 // roles that may not see them. Method: real nodes, and a second server with hidden values.
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, query, signal, update } from "raftwork";
 import {
   type ApprovalsAnswer,
@@ -20,6 +17,7 @@ import { stackOf } from "../../src/server/stacks.ts";
 import { bought, officeWorkflows } from "../page/office.ts";
 import { busyShopWorkflows } from "../page/shop.ts";
 import { openThreeNodes } from "../page/three-nodes.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { got, openServed, type Served } from "./support/served.ts";
@@ -281,11 +279,10 @@ test("queries, updates and promises come with their schemas, and another input i
 });
 
 slowTest("every node reports a step that runs on the leader or on another node", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-steps-"));
+  const directory = temporaryDirectory();
   const nodes = await openThreeNodes(directory, 1);
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()));
-    rmSync(directory, { recursive: true, force: true });
   });
   const ranOn = new Map<string, string>();
   const everywhere = defineWorkflow({ name: "everywhere", version: 1 }, async (ctx) => {

@@ -18,9 +18,11 @@ import {
   saveBackup,
 } from "../../src/storage/backup-file.ts";
 import { Cipher } from "../../src/storage/encryption/cipher.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { keyOf } from "../support/encrypted-files.ts";
+import { collect } from "../support/promises.ts";
 import { cases, IS_FULL, testSeed } from "../support/suite.ts";
-import { bytesOf, temporaryDirectory } from "./support.ts";
+import { bytesOf } from "./support.ts";
 
 const SEED = testSeed();
 const FIRST_LINE = "raftwork backup 1\n";
@@ -46,8 +48,7 @@ const PAGES: StateRow[][] = [
 ];
 
 async function encoded(cipher: Cipher | null, header = HEADER): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of encodeBackup(header, Readable.from(PAGES), cipher)) chunks.push(chunk);
+  const chunks = await collect(encodeBackup(header, Readable.from(PAGES), cipher));
   return Buffer.concat(chunks);
 }
 

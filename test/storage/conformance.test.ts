@@ -1,8 +1,8 @@
 // Runs the conformance suite on the disk store and the in-memory store.
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { conformance } from "./conformance.ts";
-import { temporaryDirectory } from "./support.ts";
 
 conformance("MemoryDisk", () => new MemoryDisk());
 conformance("LevelBackend", () => {

@@ -15,8 +15,9 @@ import { JournalOnDisk } from "../../src/storage/journal/disk.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { CRASH_POINTS, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { OpenFile } from "../../src/util/files.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { journalConformance, type OpenJournal, textAt } from "./journal-files.ts";
-import { bytesOf, outcomeOf, seeds, temporaryDirectory, textOf } from "./support.ts";
+import { bytesOf, outcomeOf, seeds, textOf } from "./support.ts";
 import { VirtualScheduler } from "./virtual-scheduler.ts";
 
 /** Of a directory in which nothing is yet, not even the journal's own. */

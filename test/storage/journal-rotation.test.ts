@@ -6,6 +6,7 @@ import { loadJournal } from "../../src/storage/journal/loader.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import type { JournalFiles } from "../../src/storage/table/key-value-store.ts";
+import { deferred } from "../support/promises.ts";
 import { begun, fill, install } from "./snapshots.ts";
 import { IDENTITY } from "./support.ts";
 
@@ -85,10 +86,7 @@ function holding(files: JournalFiles): {
   readonly written: Promise<void>;
 } {
   let isHeld = false;
-  let noteWritten = (): void => {};
-  const written = new Promise<void>((resolve) => {
-    noteWritten = resolve;
-  });
+  const { promise: written, resolve: noteWritten } = deferred();
   return {
     files: {
       list: () => files.list(),

@@ -1,14 +1,13 @@
 // Kills real processes while they write: everything that they reported as durable must be present.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import type { Entry } from "../../src/raft/types.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { seeds, temporaryDirectory, textOf } from "./support.ts";
+import { Child } from "../support/child.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { seeds, textOf } from "./support.ts";
 
 /** The writer's last report. */
 interface Acknowledged {
@@ -19,21 +18,11 @@ interface Acknowledged {
 /** Runs the writer until it has acknowledged `flushes` more, kills it, and returns its last report. */
 async function writeAndKill(dataDir: string, flushes: number): Promise<Acknowledged> {
   const script = fileURLToPath(new URL("./kill-child.ts", import.meta.url));
-  const writer = spawn(process.execPath, ["--import", "tsx", script, dataDir], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const gone = once(writer, "exit");
-  let acknowledged: Acknowledged = { flushNumber: 0, appliedIndex: 0 };
-  let count = 0;
-  for await (const line of createInterface({ input: writer.stdout })) {
-    const [flushNumber = 0, appliedIndex = 0] = line.split(" ").map(Number);
-    acknowledged = { flushNumber, appliedIndex };
-    count += 1;
-    if (count === flushes) writer.kill("SIGKILL");
-  }
-  await gone;
-  expect(writer.signalCode).toBe("SIGKILL");
-  return acknowledged;
+  const writer = new Child(["--import", "tsx", script, dataDir]);
+  await writer.until(() => writer.lines().length >= flushes);
+  expect((await writer.kill()).signal).toBe("SIGKILL");
+  const [flushNumber = 0, appliedIndex = 0] = (writer.lines().at(-1) ?? "").split(" ").map(Number);
+  return { flushNumber, appliedIndex };
 }
 
 test.each(seeds(2))("nothing acknowledged is lost over five kills (SEED=%d)", async (seed) => {

@@ -18,8 +18,9 @@ import {
   scanLevelLog,
 } from "../../src/storage/table/level-log.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { readFiles, writeFiles } from "./damage.ts";
-import { bytesOf, seeds, temporaryDirectory } from "./support.ts";
+import { bytesOf, seeds } from "./support.ts";
 
 const BLOCK = 32768;
 

@@ -12,9 +12,10 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { lockAddress, ProcessLock } from "../../src/storage/base/data-dir.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { slowTest } from "../support/suite.ts";
 import { HANG_MS } from "../support/waiting.ts";
-import { bytesOf, IDENTITY, temporaryDirectory, textOf } from "./support.ts";
+import { bytesOf, IDENTITY, textOf } from "./support.ts";
 
 /** A process that runs lock-child.ts. */
 class Child {

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import { IDENTITY, temporaryDirectory } from "./support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { IDENTITY } from "./support.ts";
 
 /** Makes opening a matching path fail with "too many open files". Returns a function that undoes this. */
 function refuse(path: RegExp): () => void {

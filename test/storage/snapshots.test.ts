@@ -13,6 +13,7 @@ import { CRASH_POINTS, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { CheckedStore } from "../../src/storage/table/checked-store.ts";
 import { PrefixReader } from "../../src/storage/table/prefix-reader.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import {
   ALL,
   begun,
@@ -24,7 +25,7 @@ import {
   stateOf,
   sweep,
 } from "./snapshots.ts";
-import { ALONE, bytesOf, entry, part, rowsOf, temporaryDirectory } from "./support.ts";
+import { ALONE, bytesOf, entry, part, rowsOf } from "./support.ts";
 
 snapshotSuite("MemoryDisk", () => new MemoryDisk());
 snapshotSuite("LevelBackend", () => {

@@ -6,6 +6,7 @@ import type { GroupSnapshot } from "../../src/storage/group/snapshot.ts";
 import { decodeChunk } from "../../src/storage/group/snapshot.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
+import { collect } from "../support/promises.ts";
 import type { Place } from "./conformance.ts";
 import { ALONE, bytesOf, entry, IDENTITY, part, rowsOf, write } from "./support.ts";
 
@@ -124,10 +125,8 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await fill(node, 300);
       const one = group.openSnapshot({ chunkBytes: CHUNK_BYTES });
       const other = group.openSnapshot({ chunkBytes: CHUNK_BYTES });
-      const all: Uint8Array[] = [];
-      for await (const chunk of one.chunks()) all.push(chunk);
-      const rest: Uint8Array[] = [];
-      for await (const chunk of other.chunks(3)) rest.push(chunk);
+      const all = await collect(one.chunks());
+      const rest = await collect(other.chunks(3));
       expect(rest).toEqual(all.slice(3));
       expect(await one.chunk(all.length)).toBeNull();
       const broken = one.chunks(1);

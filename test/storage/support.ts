@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { onTestFinished } from "vitest";
 import type { StateRow } from "../../src/model/state-reader.ts";
 
 export { ALONE, bytesOf, entry, IDENTITY, type Part, part, write } from "./values.ts";
@@ -9,13 +8,6 @@ export { ALONE, bytesOf, entry, IDENTITY, type Part, part, write } from "./value
 /** Creates a temporary directory, which the caller must remove. */
 export function makeDirectory(): string {
   return mkdtempSync(join(tmpdir(), "raftwork-storage-"));
-}
-
-/** Creates a temporary directory that is removed when the test ends. */
-export function temporaryDirectory(): string {
-  const directory = makeDirectory();
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 export function textOf(value: Uint8Array | undefined): string | undefined {

@@ -4,7 +4,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { DataPaths } from "../../src/storage/base/data-dir.ts";
 import { newestContent, WatermarkOnDisk } from "../../src/storage/watermark-file.ts";
 import { OpenFile } from "../../src/util/files.ts";
-import { bytesOf, temporaryDirectory, textOf } from "./support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { bytesOf, textOf } from "./support.ts";
 
 const SLOT_BYTES = 4096;
 

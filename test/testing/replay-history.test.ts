@@ -1,8 +1,8 @@
 /** Goal: recorded histories show before a deployment what new code would do with them. Method: through the public API. */
-import { type AnyWorkflow, defineWorkflow, type HistoryEvent, NonDeterminismError } from "raftwork";
+import { type AnyWorkflow, defineWorkflow, NonDeterminismError } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { errorOf } from "../scenarios/modes.ts";
+import { collect, errorOf } from "../support/promises.ts";
 
 interface Variant {
   /** Name of the first step. */
@@ -57,8 +57,7 @@ describe("replayHistory", () => {
     expect(await replayHistory(order(), run.history())).toEqual({ events: 6, mismatches: [] });
     await run.signal("approved", true);
     await run.waitForCompletion();
-    const events: HistoryEvent[] = [];
-    for await (const event of run.history()) events.push(event);
+    const events = await collect(run.history());
     expect(await replayHistory(order(), events)).toEqual({ events: 7, mismatches: [] });
     const text = await recordHistory(events);
     expect(await replayHistory(order(), text)).toEqual({ events: 7, mismatches: [] });

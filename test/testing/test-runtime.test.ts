@@ -6,7 +6,7 @@ import { defineWorkflow, InvalidArgumentError } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { systemScheduler } from "../../src/util/scheduler.ts";
-import { errorOf } from "../scenarios/modes.ts";
+import { errorOf } from "../support/promises.ts";
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, hours: number) => {
   const from = ctx.now();

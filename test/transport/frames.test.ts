@@ -4,20 +4,12 @@ import { isLocalType } from "../../src/raft/message-check.ts";
 import { MESSAGE_TYPES } from "../../src/raft/types.ts";
 import { LONE_FRAME_BYTES_MAX } from "../../src/transport/options.ts";
 import { isUrgent } from "../../src/transport/peer-sender.ts";
-import { appendOf, CLUSTER, introduce, messageOf, NETS, type Net, type TestNode } from "./nets.ts";
-
-async function pair(net: Net): Promise<[TestNode, TestNode]> {
-  const a = await net.node("a");
-  const b = await net.node("b");
-  introduce(a, b);
-  await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
-  return [a, b];
-}
+import { appendOf, CLUSTER, connectedPair, introduce, messageOf, NETS } from "./nets.ts";
 
 describe.each(NETS)("frames over $name", ({ make }) => {
   test("messages of every type arrive unchanged, in their own buffers", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     const sent = MESSAGE_TYPES.filter((type) => !isLocalType(type)).map((type, at) =>
       messageOf(
         {
@@ -50,7 +42,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("messages sent in one turn form one frame, votes and heartbeats first", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     a.transport.send("b", [appendOf(1, 100), appendOf(2, 100)]);
     a.transport.send("b", [messageOf({ type: "heartbeat", to: 2 }, 2), appendOf(3, 10, 2)]);
     await net.until(() => b.recorder.received.length === 4);
@@ -66,7 +58,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("flush sends at once, and leaves nothing for the end of the turn", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     a.transport.send("b", [appendOf(1, 1)]);
     a.transport.flush();
     expect(a.transport.stats()).toMatchObject({ framesSent: 1, queuedBytes: 0 });
@@ -110,7 +102,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("a message too large for any node is dropped and reported, and the next one is delivered", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     a.transport.send("b", [appendOf(1, LONE_FRAME_BYTES_MAX, 3)]);
     a.transport.flush();
     a.transport.send("b", [appendOf(2, 10)]);
@@ -147,7 +139,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("a node that dies is reported down once, and up when it is back at another address", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     await net.kill(b);
     await net.until(() => a.recorder.down.length > 0 && a.recorder.unreachable.length > 0);
     expect(a.recorder.down).toEqual(["b"]);
@@ -163,7 +155,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("broken connections are re-established automatically", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     await net.breakConnections();
     // The peer that sees its frames come again has been redialled.
     await net.until(() => a.recorder.unreachable.length > 0 && b.recorder.unreachable.length > 0);
@@ -249,7 +241,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("a removed peer is disconnected, and a new one is accepted", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     a.transport.setPeers([]);
     await net.until(() => b.recorder.down.length > 0);
     b.transport.send("a", [appendOf(1, 10)]);
@@ -260,7 +252,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
 
   test("nothing is received after the close", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     a.transport.send("b", [appendOf(1, 10)]);
     await net.finish(b.transport.close());
     const heard = b.recorder.received.length;

@@ -18,6 +18,7 @@ import type { WireMethod, WireStream } from "../../src/transport/wire.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
+import { deferred } from "../support/promises.ts";
 import { slowTest, testSeed } from "../support/suite.ts";
 import { EVENTUALLY, LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
@@ -221,10 +222,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     });
     cleanups.push(() => evil.close());
     let streams = 0;
-    let isEnough = (): void => {};
-    const enough = new Promise<void>((resolve) => {
-      isEnough = resolve;
-    });
+    const { promise: enough, resolve: isEnough } = deferred();
     const route = encodeRoute({ from: name, to: victim });
     const foreign = encodeRoute({ from: { ...name, clusterId: "other" }, to: victim });
     const beat = messageOf({ type: "heartbeat", to: 1 });

@@ -398,3 +398,15 @@ export const NETS: ReadonlyArray<{
   { name: "memory", make: (options = {}) => new MemoryNet(options) },
   { name: "grpc", make: (options = {}) => new GrpcNet(options) },
 ];
+
+/** Opens the nodes "a" and "b", and waits until they are connected. */
+export async function connectedPair(
+  net: Net,
+  options: NodeOptions = {},
+): Promise<[TestNode, TestNode]> {
+  const a = await net.node("a", options);
+  const b = await net.node("b", options);
+  introduce(a, b);
+  await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
+  return [a, b];
+}

@@ -1,10 +1,8 @@
 // Real processes: a node that is killed is noticed by its closed connections, long before any timeout.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
+import { Child } from "../support/child.ts";
 import { CLUSTER, messageOf, Recorder } from "./nets.ts";
 
 test("a process that is killed is down at once, its calls break, and its successor is found", async () => {
@@ -25,11 +23,8 @@ test("a process that is killed is down at once, its calls break, and its success
   const own = await transport.listen();
   for (let life = 1; life <= 2; life += 1) {
     const script = fileURLToPath(new URL("./node-child.ts", import.meta.url));
-    const child = spawn(process.execPath, ["--import", "tsx", script, "child", own], {
-      stdio: ["ignore", "pipe", "inherit"],
-    });
-    const gone = once(child, "exit");
-    const [address] = (await once(createInterface({ input: child.stdout }), "line")) as [string];
+    const child = new Child(["--import", "tsx", script, "child", own]);
+    const address = await child.line();
     transport.setPeers([{ nodeId: "child", address }]);
     await until(() => recorder.up.length === life);
     // Its stream from this node may open after ours from it, so resend until a message is echoed.
@@ -45,8 +40,7 @@ test("a process that is killed is down at once, its calls break, and its success
     const options = { payload: new Uint8Array(0), timeoutMs: Infinity };
     const call = transport.call("child", "wait", options).catch((error: unknown) => error);
     await until(() => recorder.messages.at(-1)?.type === "heartbeatResponse");
-    child.kill("SIGKILL");
-    await gone;
+    await child.kill();
     await until(() => recorder.down.length === life);
     expect(await call).toMatchObject({ code: "ERR_PEER_UNREACHABLE", maybeDelivered: true });
   }

@@ -9,7 +9,15 @@ import {
   encodeOpening,
 } from "../../src/transport/records.ts";
 import type { Wire, WireHandler, WireMethod, WireStream } from "../../src/transport/wire.ts";
-import { CLUSTER, introduce, messageOf, NETS, type Net, type TestNode } from "./nets.ts";
+import {
+  CLUSTER,
+  connectedPair,
+  introduce,
+  messageOf,
+  NETS,
+  type Net,
+  type TestNode,
+} from "./nets.ts";
 
 const NOTHING = new Uint8Array(0);
 /** Far longer than a test lasts. */
@@ -27,14 +35,6 @@ async function arrives(net: Net, from: TestNode, to: TestNode): Promise<boolean>
     await net.finish(from.transport.call({ address: to.address }, "tick", { payload: NOTHING }));
   }
   return to.recorder.received.length > before;
-}
-
-async function pair(net: Net): Promise<[TestNode, TestNode]> {
-  const a = await net.node("a");
-  const b = await net.node("b");
-  introduce(a, b);
-  await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
-  return [a, b];
 }
 
 /** A stream as the hand-written peer sees it. */
@@ -135,7 +135,7 @@ class HandPeer {
 describe.each(NETS)("restarts of a node over $name", ({ make }) => {
   test("a node that died unnoticed and restarted gets through at once, and its old streams are closed", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     await net.vanish(b);
     expect(net.keptTo(b)).toBe(1);
     const again = await net.node("b");
@@ -229,7 +229,7 @@ describe.each(NETS)("restarts of a node over $name", ({ make }) => {
 
   test("a snapshot to a node that died unnoticed is aborted when the node restarts", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     let isTaking = false;
     b.recorder.takeSnapshot = async ({ chunks }) => {
       for await (const _ of chunks) {
@@ -249,7 +249,7 @@ describe.each(NETS)("restarts of a node over $name", ({ make }) => {
 
   test("a snapshot from a node that died unnoticed is aborted when the node restarts", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     let isTaking = false;
     let failure: unknown = null;
     a.recorder.takeSnapshot = async ({ chunks }) => {

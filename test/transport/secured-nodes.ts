@@ -1,11 +1,11 @@
 /** Transports with TLS or compression on loopback, each behind a proxy. They are closed when the test ends. */
-import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { onTestFinished } from "vitest";
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import type { TlsOptions } from "../../src/transport/tls.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, Proxy, Recorder, type TestNode } from "./nets.ts";
@@ -22,8 +22,7 @@ export function replaceableTls(
   name: string,
   more: Partial<TlsOptions> = {},
 ): { tls: TlsOptions; replace: (name: string) => void } {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-tls-"));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const directory = temporaryDirectory();
   const [cert, key] = [join(directory, "node.pem"), join(directory, "node.key")];
   const replace = (other: string): void => {
     copyFileSync(tlsOf(other).key, key);

@@ -2,20 +2,13 @@
 import { describe, expect, test } from "vitest";
 import { FrameTooLargeError, SnapshotTransferError } from "../../src/errors/index.ts";
 import type { IncomingSnapshot } from "../../src/transport/transport.ts";
-import { introduce, messageOf, NETS, type Net, type NodeOptions, type TestNode } from "./nets.ts";
+import { collect } from "../support/promises.ts";
+import { connectedPair, introduce, messageOf, NETS, type NodeOptions } from "./nets.ts";
 
 const HEADER = new Uint8Array([1, 2, 3]);
 const SMALL: NodeOptions = {
   settings: { chunkBytesMax: 64 * 1024, snapshotWindowBytes: 128 * 1024 },
 };
-
-async function pair(net: Net, options: NodeOptions = {}): Promise<[TestNode, TestNode]> {
-  const a = await net.node("a", options);
-  const b = await net.node("b", options);
-  introduce(a, b);
-  await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
-  return [a, b];
-}
 
 /** Distinguishable parts; `asked` counts how many were read. */
 function source(
@@ -35,9 +28,7 @@ function source(
 }
 
 async function readAll(snapshot: IncomingSnapshot): Promise<Uint8Array[]> {
-  const parts: Uint8Array[] = [];
-  for await (const part of snapshot.chunks) parts.push(part);
-  return parts;
+  return collect(snapshot.chunks);
 }
 
 function failed(sending: Promise<void>): Promise<unknown> {
@@ -50,7 +41,7 @@ function failed(sending: Promise<void>): Promise<unknown> {
 describe.each(NETS)("snapshots over $name", ({ make }) => {
   test("header and parts arrive in order, and the sender learns that they were accepted", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     let header: Uint8Array | null = null;
     let parts: Uint8Array[] = [];
     b.recorder.takeSnapshot = async (snapshot) => {
@@ -68,7 +59,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("a snapshot without parts is valid", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     let count = -1;
     b.recorder.takeSnapshot = async (snapshot) => {
       count = (await readAll(snapshot)).length;
@@ -80,7 +71,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("no more is read than the receiver has capacity for, and heartbeats continue", async () => {
     await using net = make();
-    const [a, b] = await pair(net, SMALL);
+    const [a, b] = await connectedPair(net, SMALL);
     let go: () => void = () => {};
     let isWaiting = false;
     b.recorder.takeSnapshot = async (snapshot) => {
@@ -107,7 +98,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("a broken stream resumes where it stopped, with nothing lost or duplicated", async () => {
     await using net = make();
-    const [a, b] = await pair(net, SMALL);
+    const [a, b] = await connectedPair(net, SMALL);
     const parts: (number | undefined)[] = [];
     let go: () => void = () => {};
     b.recorder.takeSnapshot = async (snapshot) => {
@@ -133,7 +124,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("a receiver that refuses, stops reading, or is not ready is distinguished from success", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     const { chunks } = source(10, 1000);
     const send = (): Promise<unknown> =>
       net.finish(failed(a.transport.sendSnapshot("b", { header: HEADER, chunks: chunks() })));
@@ -153,7 +144,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("a sender that gives up or whose source fails aborts the receiver", async () => {
     await using net = make();
-    const [a, b] = await pair(net);
+    const [a, b] = await connectedPair(net);
     const controller = new AbortController();
     const ends: unknown[] = [];
     b.recorder.takeSnapshot = async (snapshot) => {
@@ -212,7 +203,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
 
   test("parts and headers beyond their limits are refused by the sender", async () => {
     await using net = make();
-    const [a, b] = await pair(net, SMALL);
+    const [a, b] = await connectedPair(net, SMALL);
     b.recorder.takeSnapshot = async (snapshot) => {
       await readAll(snapshot);
     };

@@ -2,8 +2,7 @@
 // missing, mismatched or changed.
 
 import { X509Certificate } from "node:crypto";
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ConnectionOptions, connect } from "node:tls";
 import { fileURLToPath } from "node:url";
@@ -13,6 +12,7 @@ import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import type { TlsOptions } from "../../src/transport/tls.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Proxy, Recorder, type TestNode } from "./nets.ts";
@@ -220,8 +220,7 @@ describe("TLS files in common formats", () => {
     change: (bytes: Buffer) => Uint8Array,
     more: Partial<TlsOptions> = {},
   ): TlsOptions {
-    const directory = mkdtempSync(join(tmpdir(), "raftwork-tls-"));
-    cleanups.push(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryDirectory();
     const from: TlsOptions = { ...tlsOf("a"), ...more };
     const copy = (name: "ca" | "cert" | "key"): string => {
       const path = join(directory, name);
@@ -276,8 +275,7 @@ describe("TLS files that change", () => {
   }
 
   function place(more: Partial<TlsOptions> = {}): Place {
-    const directory = mkdtempSync(join(tmpdir(), "raftwork-tls-"));
-    cleanups.push(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryDirectory();
     const tls = {
       ca: join(directory, "ca.pem"),
       cert: join(directory, "node.pem"),

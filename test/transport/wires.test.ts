@@ -1,6 +1,4 @@
 // Goal: each built-in network meets the Wire contract, and a cluster runs on a user-written one.
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -12,6 +10,7 @@ import { checkSettings } from "../../src/transport/options.ts";
 import type { Wire } from "../../src/transport/wire.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler as scheduler } from "../../src/util/scheduler.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { TcpWire } from "../support/tcp-wire.ts";
 import { EVENTUALLY, LONG_TIMEOUTS } from "../support/waiting.ts";
 
@@ -43,7 +42,7 @@ describe.each(Object.entries(WIRES))("%s", (_name, open) => {
 });
 
 test("a cluster runs on a user-written network", async () => {
-  const directory = await mkdtemp(join(tmpdir(), "raftwork-wires-"));
+  const directory = temporaryDirectory();
   const greet = defineWorkflow({ name: "greet", version: 1 }, async (ctx, name: string) =>
     ctx.step("greet", () => `hello ${name}`),
   );
@@ -64,7 +63,6 @@ test("a cluster runs on a user-written network", async () => {
   expect(members.toSorted()).toEqual(["n1", "n2"]);
   await second.close();
   await first.close();
-  await rm(directory, { recursive: true });
 });
 
 test("incompatible options are refused with an error that names them", async () => {

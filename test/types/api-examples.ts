@@ -25,10 +25,8 @@ import {
 } from "raftwork";
 import * as v from "valibot";
 import { z } from "zod";
+import { is } from "./is.ts";
 
-type Equal<A, B> =
-  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-declare function is<A, B>(_: Equal<A, B>): void;
 interface Order {
   id: string;
   sku: string;

@@ -8,9 +8,6 @@ import { defineWorkflow, query, signal, type WorkflowContext, WorkflowRuntime } 
 import * as v from "valibot";
 import { z } from "zod";
 
-type Equal<A, B> =
-  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-declare function is<A, B>(_: Equal<A, B>): void;
 const sig = signal(z.object({ score: z.number() }));
 is<typeof sig, import("raftwork").SignalType<{ score: number }>>(true);
 const w = defineWorkflow(
@@ -71,6 +68,7 @@ is<Awaited<ReturnType<Awaited<ReturnType<typeof st>>["waitForCompletion"]>>, voi
 const st = async () => rt.startWorkflow(vd);
 
 import { defineGraph, matchesError } from "raftwork";
+import { is } from "./is.ts";
 
 const six = await rt.runWorkflow(vi, "5");
 is<typeof six, number>(true);

@@ -2,11 +2,7 @@
 import { Client, Pool, type PoolClient } from "pg";
 import type { WorkflowContext } from "raftwork";
 import { transactions } from "raftwork/postgres";
-
-// oxlint-disable typescript/no-unnecessary-type-parameters -- that is how two types are compared
-type Equal<A, B> =
-  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-declare function is<A, B>(_: Equal<A, B>): void;
+import { is } from "./is.ts";
 
 export async function save(ctx: WorkflowContext): Promise<void> {
   const ids = await ctx.step(

@@ -15,11 +15,7 @@ import {
   type WorkflowRun,
   WorkflowRuntime,
 } from "raftwork";
-
-// oxlint-disable typescript/no-unnecessary-type-parameters -- that is how two types are compared
-type Equal<A, B> =
-  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
-declare function is<A, B>(_: Equal<A, B>): void;
+import { is } from "./is.ts";
 
 interface Order {
   id: string;

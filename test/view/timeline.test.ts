@@ -7,6 +7,7 @@ import type { ShownEvent } from "../../src/view/events.ts";
 import { LANES_MAX } from "../../src/view/lanes.ts";
 import { type Timeline, timelineOf } from "../../src/view/timeline.ts";
 import { bandAt } from "../../src/view/variables.ts";
+import { collect } from "../support/promises.ts";
 
 type Loose = Omit<ShownEvent, "index" | "key" | "type"> & { type?: string; key?: string | null };
 
@@ -75,8 +76,7 @@ describe("rows", () => {
     const run = await runtime.startWorkflow(order, undefined, { workflowId: "o-1" });
     await runtime.sleep("3h");
     const { startedAt, closedAt, pendingOperations } = await run.describe();
-    const events: ShownEvent[] = [];
-    for await (const event of run.history()) events.push(event);
+    const events = await collect(run.history());
 
     const source = { startedAt, closedAt, events, pendingOperations };
     const { rows, variables } = timelineOf(source, runtime.now());

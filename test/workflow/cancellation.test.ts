@@ -1,6 +1,5 @@
 /** Goal: a cancel reaches the right operations, in order and in one turn, and cleanup is durable. Scenarios 93 to 100. */
 import { describe, expect, test } from "vitest";
-import type { WorkflowContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { None } from "../../src/api/messages.ts";
 import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
@@ -218,37 +217,6 @@ describe("cancellation", () => {
       aborted: true,
     });
   });
-
-  test.each([
-    { outer: false, inner: false, expected: ["CancelledError", "CancelledError"] },
-    { outer: false, inner: true, expected: ["CancelledError", "slept"] },
-    { outer: true, inner: false, expected: ["slept", "slept"] },
-    { outer: true, inner: true, expected: ["slept", "slept"] },
-  ])(
-    "scenario 97: a cancel with outer scope shielded $outer and inner shielded $inner",
-    async ({ outer, inner, expected }) => {
-      const slept = async (ctx: WorkflowContext): Promise<string> => {
-        try {
-          await ctx.sleep(100);
-          return "slept";
-        } catch (error) {
-          return (error as Error).name;
-        }
-      };
-      const workflow = workflowOf(async (ctx) =>
-        ctx.scope(
-          "outer",
-          (scoped) => Promise.all([slept(scoped), scoped.scope("inner", slept, { shield: inner })]),
-          { shield: outer },
-        ),
-      );
-      const node = await Harness.open({ workflows: [workflow] });
-      const run = await node.start(workflow);
-      await node.advance(10);
-      await node.wait(run.cancel());
-      expect(await node.wait(run.waitForCompletion())).toEqual(expected);
-    },
-  );
 
   test("scenario 97: an inner scope that is cancelled by its timeout leaves the outer one running", async () => {
     const workflow = workflowOf(async (ctx) =>

@@ -2,7 +2,7 @@
 import { defineWorkflow, type StepContext, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
-import { errorOf } from "../scenarios/modes.ts";
+import { errorOf } from "../support/promises.ts";
 
 const INTERRUPTED = { cause: { code: "ERR_STEP_INTERRUPTED" } };
 

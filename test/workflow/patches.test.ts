@@ -7,6 +7,7 @@ import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import type { None } from "../../src/api/messages.ts";
 import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { replayHistory } from "../../src/testing/index.ts";
+import { collect } from "../support/promises.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 type Context = TypedWorkflowContext<void, None, None, None>;
@@ -196,8 +197,7 @@ test("the recorded history of a run that ended in the old branch can be replayed
   const node = await Harness.open({ workflows: [workflowOf(before)] });
   const run = await node.start(workflowOf(before));
   await node.wait(run.waitForCompletion());
-  const history: unknown[] = [];
-  for await (const event of run.history()) history.push(event);
+  const history = await collect(run.history());
   const report = await replayHistory(workflowOf(after), history as never);
   expect(report).toEqual({ events: 2, mismatches: [] });
 });

@@ -9,6 +9,7 @@ import { InvalidArgumentError } from "../../src/errors/index.ts";
 import { matchesError } from "../../src/model/failure.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { MAXIMUM_INTERRUPTIONS } from "../../src/workflow/attempt/step-retries.ts";
+import { deferred } from "../support/promises.ts";
 import {
   commandsOf,
   Harness,
@@ -536,10 +537,7 @@ describe("interruptions", () => {
     await first.crash();
     const { disk, scheduler } = first;
     await scheduler.run({ untilMs: scheduler.now() + 700_000 });
-    let read = (): void => {};
-    const mayRead = new Promise<void>((resolve) => {
-      read = resolve;
-    });
+    const { promise: mayRead, resolve: read } = deferred();
     const { state } = disk;
     const scan = state.scan.bind(state);
     state.scan = async function* (range, options) {

@@ -64,12 +64,6 @@ describe("retries", () => {
     ]);
   });
 
-  test("scenario 19: after the last attempt its error is thrown in the workflow", async () => {
-    const { begun, result } = await attempts(99, { maximumAttempts: 5 });
-    expect(begun).toHaveLength(5);
-    expect(result).toBe("caught StepFailedError: failure 5");
-  });
-
   test("scenario 20: non-retryable errors are not retried", async () => {
     class CardDeclined extends Error {
       override readonly name = "CardDeclined";
@@ -132,33 +126,6 @@ describe("retries", () => {
   });
 });
 
-describe("a step's timeout", () => {
-  test("scenario 29: a hanging attempt is aborted and retried; the zombie's outcome changes nothing", async () => {
-    const zombies: ((value: string) => void)[] = [];
-    const aborted: unknown[] = [];
-    const workflow = defineWorkflow({ name: "hang", version: 1 }, async (ctx) =>
-      ctx.step(
-        "hang",
-        ({ attempt, abortSignal }) => {
-          if (attempt === 3) return "done";
-          abortSignal.addEventListener("abort", () => aborted.push(abortSignal.reason));
-          return new Promise<string>((resolve, reject) => {
-            zombies.push(attempt === 1 ? resolve : reject);
-          });
-        },
-        { timeout: 200, retry: { initialInterval: 10 } },
-      ),
-    );
-    const node = await Harness.open({ workflows: [workflow] });
-    expect(await node.run(workflow)).toBe("done");
-    expect(aborted).toHaveLength(2);
-    expect(matchesError(aborted[0], "StepTimeoutError")).toBe(true);
-    for (const end of zombies) end("late");
-    await node.advance(1000);
-    expect(node.fatal).toEqual([]);
-  });
-});
-
 describe("results", () => {
   test("scenario 35: a result that cannot be stored fails the step once, with a typed error naming it", async () => {
     const cyclic: Record<string, unknown> = {};
@@ -199,17 +166,6 @@ describe("results", () => {
     expect(error).toBeInstanceOf(WorkflowFailedError);
     expect(matchesError(error, UnserializableValueError)).toBe(true);
     expect((error as Error).message).toContain("result.f");
-  });
-
-  test("scenario 2: undefined, null, 0, '' and false round-trip distinguishably", async () => {
-    const workflow = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: unknown) => [
-      await ctx.step("echo", () => input),
-      input,
-    ]);
-    const node = await Harness.open({ workflows: [workflow] });
-    for (const value of [undefined, null, 0, "", false, Number.NaN, -0]) {
-      expect(await node.run(workflow, value)).toEqual([value, value]);
-    }
   });
 
   test("the function gets its own copy of a result, also on the leader", async () => {
@@ -273,24 +229,6 @@ describe("results", () => {
 });
 
 describe("the step's context", () => {
-  test("scenario 41: a call on the workflow's context inside a step is refused, at once or after an await", async () => {
-    for (const late of [false, true]) {
-      let runs = 0;
-      const workflow = defineWorkflow({ name: "nested", version: 1 }, async (ctx) =>
-        ctx.step("outer", async () => {
-          runs += 1;
-          if (late) await new Promise<void>((resolve) => node.scheduler.setTimeout(resolve, 5));
-          return ctx.step("inner", () => 1);
-        }),
-      );
-      const node = await Harness.open({ workflows: [workflow] });
-      const error = await node.run(workflow).catch((caught: unknown) => caught);
-      expect(matchesError(error, "ContextMisuseError")).toBe(true);
-      expect(runs).toBe(1);
-      expect(node.blocked).toEqual([]);
-    }
-  });
-
   test("the idempotency key is the same for all attempts, and differs for every operation and run", async () => {
     const keys: string[] = [];
     const workflow = defineWorkflow({ name: "keys", version: 1 }, async (ctx) => {

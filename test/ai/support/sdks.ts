@@ -25,7 +25,7 @@ export interface Sdk {
 // Each version emits process warnings about features that only the other one deprecates.
 globalThis.AI_SDK_LOG_WARNINGS = false;
 
-export const SDKS: readonly Sdk[] = [
+const ALL_SDKS: readonly Sdk[] = [
   { name: "ai 7", ai: ai7, mock: (answer) => new MockLanguageModelV4(methods(answer)) },
   {
     name: "ai 6",
@@ -33,6 +33,9 @@ export const SDKS: readonly Sdk[] = [
     mock: (answer) => new MockLanguageModelV3(methods(answer)) as never,
   },
 ];
+
+/** The quick suite has the first one. */
+export const SDKS: readonly Sdk[] = IS_SLOW ? ALL_SDKS : ALL_SDKS.slice(0, 1);
 
 const REPLAYS = IS_SLOW ? (["always", "onEviction"] as const) : (["always"] as const);
 

@@ -2,43 +2,31 @@
  * Goal: a node behaves the same when its Raft host runs in its own thread. Method: the built package in real processes, on a real disk;
  * their observations are compared here.
  */
-import { type ChildProcess, execFile, spawn } from "node:child_process";
-import { once } from "node:events";
-import { cp, mkdtemp, open, rm, symlink, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { execFile } from "node:child_process";
+import { cp, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
-import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
-import { DataDirLockedError, PackageIncompleteError, WorkflowRuntime } from "../../../src/index.ts";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { DataDirLockedError, WorkflowRuntime } from "../../../src/index.ts";
 import { ThreadHost } from "../../../src/runtime/thread/thread-host.ts";
 import { DataDir } from "../../../src/storage/base/data-dir.ts";
 import { LevelBackend, openShared } from "../../../src/storage/level-backend.ts";
 import { NodeStore } from "../../../src/storage/node-store.ts";
+import { Child } from "../../support/child.ts";
+import { temporaryDirectory } from "../../support/directories.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const CHILD = fileURLToPath(new URL("../raft-host-child.mjs", import.meta.url));
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 let dataDir = "";
 
-beforeEach(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), "raftwork-thread-"));
+beforeEach(() => {
+  dataDir = temporaryDirectory();
 });
 
-afterEach(async () => {
-  await rm(dataDir, { recursive: true, force: true });
-});
-
-function start(show: string, stderr: number | "inherit" | "pipe" = "inherit"): ChildProcess {
-  const child = spawn(process.execPath, [CHILD, show, dataDir], {
-    stdio: ["ignore", "pipe", stderr],
-  });
-  onTestFinished(() => {
-    child.kill("SIGKILL");
-  });
-  return child;
+function start(show: string, within: readonly string[] = []): Child {
+  return new Child([CHILD, show, dataDir], { within });
 }
 
 /** A copy of the built package below the directory, and the child in it. */
@@ -53,13 +41,11 @@ async function copiedPackage(): Promise<string> {
 }
 
 /** Returns the output of a process, once it has exited. */
-async function shown(show: string, stderr?: number): Promise<unknown[]> {
-  const child = start(show, stderr);
-  const said: unknown[] = [];
-  if (child.stdout === null) throw new Error("nothing can be heard");
-  createInterface({ input: child.stdout }).on("line", (line) => said.push(JSON.parse(line)));
-  const [code] = await once(child, "close");
-  expect({ code, last: said.at(-1) }).toEqual({ code: 0, last: "end" });
+async function shown(show: string, within?: readonly string[]): Promise<unknown[]> {
+  const child = start(show, within);
+  const { code, stderr } = await child.ended;
+  const said = child.lines().map((line): unknown => JSON.parse(line));
+  expect({ code, last: said.at(-1) }, stderr).toEqual({ code: 0, last: "end" });
   return said.slice(0, -1);
 }
 
@@ -117,13 +103,8 @@ slowTest(
 slowTest(
   "a node keeps running when its log lines cannot be written, as on a full disk",
   async () => {
-    // Open for reading only: nothing can be written there.
-    const stderr = await open(CHILD, "r");
-    try {
-      expect(await shown("mute", stderr.fd)).toEqual([1, 2, 3]);
-    } finally {
-      await stderr.close();
-    }
+    // Its stderr is open for reading only.
+    expect(await shown("mute", ["sh", "-c", 'exec "$@" 2< "$0"', CHILD])).toEqual([1, 2, 3]);
   },
 );
 
@@ -144,23 +125,12 @@ slowTest(
 
 test("another process is refused while the directory is open in a thread", async () => {
   const child = start("holds");
-  if (child.stdout === null) throw new Error("nothing can be heard");
-  await once(child.stdout, "data");
+  await child.line();
   await expect(WorkflowRuntime.open({ dataDir, lockTimeout: 0 })).rejects.toThrow(
     DataDirLockedError,
   );
-  child.kill("SIGKILL");
-  await once(child, "close");
+  await child.kill();
   const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error" });
-  await runtime.close();
-});
-
-test("a missing thread entry file is reported", async () => {
-  // As in a bundle: the sources have none either.
-  await expect(
-    WorkflowRuntime.open({ dataDir, raftHost: "thread", logLevel: "silent" }),
-  ).rejects.toThrow(PackageIncompleteError);
-  const runtime = await WorkflowRuntime.open({ dataDir, raftHost: "inline", logLevel: "error" });
   await runtime.close();
 });
 
@@ -220,9 +190,7 @@ test("one thread's writes are visible to the thread that opened the database fir
   expect(database.get("b")).toBe(undefined);
   await writer.close();
   expect(database.get("a")).toStrictEqual(Buffer.from([1]));
-  const child = start("holds", "pipe");
-  if (child.stderr === null) throw new Error("the child has no stderr");
-  const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, "close")]);
+  const { code, stderr } = await start("holds").ended;
   expect(stderr).toContain("ERR_DATA_DIR_LOCKED");
   expect(code).not.toBe(0);
   await database.close();

@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { DataDir } from "../../../src/storage/base/data-dir.ts";
-import { temporaryDirectory } from "../support.ts";
+import { temporaryDirectory } from "../../support/directories.ts";
 
 /** Records the paths that are opened until the test ends. */
 function openedPaths(): string[] {

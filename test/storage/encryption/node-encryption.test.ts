@@ -15,18 +15,10 @@ import type { StorageBackend } from "../../../src/storage/table/key-value-store.
 import { readWatermark } from "../../../src/storage/watermark-file.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
 import { type Scheduler, systemScheduler } from "../../../src/util/scheduler.ts";
+import { temporaryDirectory } from "../../support/directories.ts";
 import { filesWith, keyOf, onlyKey } from "../../support/encrypted-files.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
-import {
-  ALONE,
-  bytesOf,
-  entry,
-  IDENTITY,
-  part,
-  temporaryDirectory,
-  textOf,
-  write,
-} from "../support.ts";
+import { ALONE, bytesOf, entry, IDENTITY, part, textOf, write } from "../support.ts";
 import { VirtualScheduler } from "../virtual-scheduler.ts";
 
 const PREFIX = statePrefix({ group: 1, generation: 1 });

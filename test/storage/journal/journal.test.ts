@@ -6,9 +6,10 @@ import { LevelBackend } from "../../../src/storage/level-backend.ts";
 import { MemoryDisk } from "../../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../../src/storage/node-store.ts";
 import type { JournalFiles, StorageBackend } from "../../../src/storage/table/key-value-store.ts";
+import { temporaryDirectory } from "../../support/directories.ts";
 import { slowTest } from "../../support/suite.ts";
 import { dataAt, framesOf, grown, journalFile, lastOf } from "../journals.ts";
-import { ALONE, entry, IDENTITY, part, temporaryDirectory, textOf, write } from "../support.ts";
+import { ALONE, entry, IDENTITY, part, textOf, write } from "../support.ts";
 
 /** No applied entries are retained, and none are cached. */
 const OPTIONS: NodeStoreOptions = {

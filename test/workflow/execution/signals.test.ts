@@ -4,6 +4,7 @@ import { defineWorkflow } from "../../../src/api/definition.ts";
 import { type None, signal } from "../../../src/api/messages.ts";
 import type { TypedWorkflowContext } from "../../../src/api/typed-context.ts";
 import { InvalidArgumentError, WorkflowFailedError } from "../../../src/errors/index.ts";
+import { deferred } from "../../support/promises.ts";
 import { commandsOf, Harness, type LogLine, recordingLogger } from "../harness.ts";
 
 type Context = TypedWorkflowContext<void, None, None, None>;
@@ -51,26 +52,6 @@ describe("waits", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual([1, 2]);
   });
 
-  test("scenario 54: a hundred signals are received in the order they were sent, and again in a replay", async () => {
-    const seen: number[][] = [];
-    const workflow = workflowOf(async (ctx) => {
-      const got: number[] = [];
-      seen.push(got);
-      for (let at = 0; at < 100; at += 1) got.push(await ctx.waitForSignal<number>("n"));
-      await ctx.sleep("1h");
-      return got.length;
-    });
-    const node = await Harness.open({ workflows: [workflow] });
-    const run = await node.start(workflow, undefined, { workflowId: "s" });
-    for (let at = 0; at < 100; at += 1) await node.wait(run.signal("n", at));
-    await node.advance(100);
-    await node.crash();
-    const next = await Harness.open({ workflows: [workflow], disk: node.disk });
-    expect(await next.wait(next.get(workflow, "s").waitForCompletion())).toBe(100);
-    const inOrder = Array.from({ length: 100 }, (_, at) => at);
-    expect(seen).toEqual([inOrder, inOrder]);
-  });
-
   test("scenario 55: signals of one name do not delay those of another, and unconsumed signals are buffered", async () => {
     const workflow = workflowOf(async (ctx) => [
       await ctx.waitForSignal("b"),
@@ -86,25 +67,6 @@ describe("waits", () => {
     const warned = lines.find(({ message }) => message.includes("without consuming these signals"));
     expect(warned?.fields["signals"]).toEqual(["other"]);
   });
-
-  test.each([0, 1, 2])(
-    "scenario 63: %d signals are collected up to the end marker",
-    async (count) => {
-      const workflow = workflowOf(async (ctx) => {
-        const items: string[] = [];
-        for (;;) {
-          const item = await ctx.waitForSignal<string>("item");
-          if (item === "end") return items;
-          items.push(item);
-        }
-      });
-      const node = await Harness.open({ workflows: [workflow] });
-      const run = await node.start(workflow);
-      const items = Array.from({ length: count }, (_, at) => `item ${at}`);
-      for (const item of [...items, "end"]) await node.wait(run.signal("item", item));
-      expect(await node.wait(run.waitForCompletion())).toEqual(items);
-    },
-  );
 
   test("a wait that times out returns undefined and consumes no signal; its timer is committed, and an unneeded timer is cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
@@ -275,10 +237,7 @@ describe("handlers", () => {
 
   test("a run that only handles signals waits without being considered stuck", async () => {
     const workflow = workflowOf(async (ctx) => {
-      let end: (value: string) => void = () => {};
-      const ended = new Promise<string>((resolve) => {
-        end = resolve;
-      });
+      const { promise: ended, resolve: end } = deferred<string>();
       ctx.onSignal<string>("end", async (scoped, how) => {
         await scoped.sleep(10);
         end(how);

@@ -1,11 +1,9 @@
 /** Goal: the next attempt of a step resumes from its last heartbeat. Method: a crash on virtual time, and `close()` of a real runtime. */
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { defineWorkflow, type StepOptions, WorkflowRuntime } from "raftwork";
 import { TestCluster, TestRuntime } from "raftwork/testing";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { silentLogger } from "../../../src/util/logger.ts";
+import { temporaryDirectory } from "../../support/directories.ts";
 
 /** The first attempt reports 30 rows and hangs. The next returns where it would resume. */
 function importOf(options: StepOptions, reported: () => void = () => {}) {
@@ -50,8 +48,7 @@ describe.each<StepOptions>([{}, { heartbeatTimeout: "1h" }])("with the options %
   );
 
   test.each([0, 1])("close() stores it at once, after a drain of %d ms", async (drain) => {
-    const dataDir = await mkdtemp(join(tmpdir(), "raftwork-"));
-    onTestFinished(() => rm(dataDir, { recursive: true }));
+    const dataDir = temporaryDirectory();
     let reported = (): void => {};
     const isReported = new Promise<void>((resolve) => (reported = resolve));
     const workflow = importOf(options, reported);

@@ -1,24 +1,13 @@
 // Goal: however nodes start, and whichever of them die meanwhile, they form one cluster in which all vote. Method: whole nodes on virtual
 // time; they are started, killed and restarted at seeded random times, over a network that loses and delays.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster, type TestNodeOptions } from "../support/cluster.ts";
-import { IS_SLOW, some } from "../support/suite.ts";
-
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
+import { some } from "../support/suite.ts";
+import { newCluster } from "./open.ts";
 
 function names(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `n${at + 1}`);
-}
-
-function world(seed: number, nodes: readonly string[]): NodeCluster {
-  cluster = new NodeCluster({ nodes, seed });
-  return cluster;
 }
 
 /** Starts a node that may be killed while it opens. */
@@ -55,7 +44,7 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
     "started in any order form one cluster (SEED=%d)",
     async (seed) => {
       const nodes = names(count);
-      const at = world(seed, nodes);
+      const at = newCluster({ seed, nodes });
       const dice = new SeededRandom(seed);
       for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
         begin(at, id);
@@ -72,7 +61,7 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
     ),
   )("killed during bootstrap, on a lossy network, form one cluster (SEED=%d)", async (seed) => {
     const nodes = names(count);
-    const at = world(seed, nodes);
+    const at = newCluster({ seed, nodes });
     const dice = new SeededRandom(seed);
     at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
     for (const id of nodes) begin(at, id);
@@ -92,7 +81,7 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
 describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (seed) => {
   test.each(["n1", "n2", "n3"])("rejoins as a new replica: %s", async (victim) => {
     const nodes = names(3);
-    const at = world(seed, nodes);
+    const at = newCluster({ seed, nodes });
     for (const id of nodes) begin(at, id);
     await untilAllVote(at, nodes);
     const clusterId = at.clusterId("n1");
@@ -113,7 +102,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
 
   test("repeatedly, at any moment, rejoins, and its old replicas are removed", async () => {
     const nodes = names(3);
-    const at = world(seed + 70, nodes);
+    const at = newCluster({ seed: seed + 70, nodes });
     const dice = new SeededRandom(seed);
     for (const id of nodes) begin(at, id);
     await untilAllVote(at, nodes);
@@ -130,7 +119,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
 
   test("and that has the smallest id waits for the others instead of bootstrapping a second cluster", async () => {
     const nodes = names(3);
-    const at = world(seed, nodes);
+    const at = newCluster({ seed, nodes });
     for (const id of nodes) begin(at, id);
     await untilAllVote(at, nodes);
     const clusterId = at.clusterId("n2");
@@ -151,10 +140,9 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
 });
 
 test("a node that crashes between storing its identity and its group finishes the bootstrap, at any crash point", async () => {
-  // In the quick suite at each seventh moment.
-  for (let seed = 1; seed <= 40; seed += IS_SLOW ? 1 : 7) {
+  for (let seed = 1; seed <= 40; seed += 1) {
     const nodes = names(3);
-    const at = world(seed, nodes);
+    const at = newCluster({ seed, nodes });
     for (const id of nodes) begin(at, id);
     // Around the writes of identity and group, in steps of a tenth of a write.
     const victim = nodes[seed % 3] ?? "";
@@ -165,12 +153,11 @@ test("a node that crashes between storing its identity and its group finishes th
     await untilAllVote(at, nodes);
     await at.close();
   }
-  cluster = null;
 });
 
 test("all nodes restarted with other addresses find each other", async () => {
   const nodes = names(3);
-  const at = world(5, nodes);
+  const at = newCluster({ seed: 5, nodes });
   for (const id of nodes) begin(at, id);
   await untilAllVote(at, nodes);
   for (const id of nodes) at.kill(id);

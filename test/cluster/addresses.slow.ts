@@ -1,17 +1,10 @@
 // Goal: nodes may change their address at any start, regardless of which nodes are up and what their clocks show. Method: whole nodes on
 // virtual time.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
+import { NODES, openCluster } from "./open.ts";
 
 function movedTo(port: number, moved: string): (nodeId: string) => string {
   return (nodeId) => `${nodeId}:${nodeId === moved ? port : 7000 + Number(nodeId.slice(1))}`;
@@ -31,8 +24,7 @@ test.each(
 )(
   "a node that moved while its leader could not be reached is found again (SEED=%d)",
   async (seed) => {
-    cluster = await NodeCluster.open({ nodes: NODES, seed });
-    const at = cluster;
+    const at = await openCluster({ seed });
     const leader = await at.waitForLeader();
     const [moved = ""] = NODES.filter((id) => id !== leader);
     at.kill(moved);
@@ -49,8 +41,7 @@ test.each(
 test.each(some([1, 2, 3], 1))(
   "a node that moved is found although its clock was set back (SEED=%d)",
   async (seed) => {
-    cluster = await NodeCluster.open({ nodes: NODES, seed });
-    const at = cluster;
+    const at = await openCluster({ seed });
     const leader = await at.waitForLeader();
     const [moved = ""] = NODES.filter((id) => id !== leader);
     at.kill(moved);
@@ -62,8 +53,7 @@ test.each(some([1, 2, 3], 1))(
 
 describe.each(some([1, 2, 3], 1))("a clock that was set back (SEED=%d)", (seed) => {
   test("does not keep a node that lost its disk from rejoining", async () => {
-    cluster = await NodeCluster.open({ nodes: NODES, seed });
-    const at = cluster;
+    const at = await openCluster({ seed });
     const leader = await at.waitForLeader();
     const [lost = ""] = NODES.filter((id) => id !== leader);
     at.kill(lost);
@@ -75,8 +65,7 @@ describe.each(some([1, 2, 3], 1))("a clock that was set back (SEED=%d)", (seed) 
   });
 
   test("does not keep a removed node from rejoining with an empty directory; its old directory is refused", async () => {
-    cluster = await NodeCluster.open({ nodes: NODES, seed });
-    const at = cluster;
+    const at = await openCluster({ seed });
     const leader = await at.waitForLeader();
     const [gone = ""] = NODES.filter((id) => id !== leader);
     at.kill(gone);

@@ -1,7 +1,7 @@
 // Goal: nodes with different definitions run a cluster together. Runs continue if any node can run them and wait visibly otherwise, and
 // leadership does not move back and forth. Method: whole nodes on virtual time with workflows of their own; the test decides which
 // definitions a leader is missing.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import {
   type AnyWorkflow,
   defineWorkflow,
@@ -11,16 +11,8 @@ import { METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { InvalidArgumentError, PeerMismatchError } from "../../src/errors/index.ts";
 import { PUBLISHED_BYTES_MAX } from "../../src/model/published.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { NODES, openWithWorkflows } from "./open.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 /** A run that waits for a signal before a step, so that it is in use for as long as a test wants. */
 function waiting(name: string, version: number): WorkflowDefinition<void, string> {
@@ -39,11 +31,7 @@ async function open(
   seed: number,
   workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
 ): Promise<NodeCluster> {
-  const at = new NodeCluster({ nodes: NODES, seed });
-  cluster = at;
-  const started = NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }));
-  await at.wait(Promise.all(started));
-  await at.until(() => NODES.every((id) => at.voters(id).length === NODES.length));
+  const at = await openWithWorkflows(seed, workflows);
   await at.leadBy("n1");
   return at;
 }
@@ -81,47 +69,41 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(at.scheduler.now() - before).toBeLessThan(8000);
   });
 
-  slowTest(
-    "if no node has the version, the run waits with a warning and resumes when a node registers it",
-    async () => {
-      const at = await open(seed, { n1: [V1], n2: [V1], n3: [V1] });
-      const run = await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
-      for (const id of NODES) await at.stop(id);
-      await at.wait(Promise.all(NODES.map((id) => at.start(id, { workflows: [V2] }))));
-      const leader = await at.waitForLeader();
-      await at.wait(at.node(leader).getRun("one").signal("go"));
-      await at.advance(20_000);
-      expect(at.leader).toBe(leader);
-      expect(warnings(at, leader)).toBe(1);
-      const described = await at.wait(at.node(leader).getRun("one").describe());
-      expect(described).toMatchObject({ status: "running", waitingFor: "definition" });
-      const [other = ""] = NODES.filter((id) => id !== leader);
-      at.node(other).registerWorkflow(V1);
-      expect(await at.wait(at.node(other).getRun("one").waitForCompletion())).toBe("order 1");
-      expect(at.leader).toBe(other);
-      expect(run.workflowId).toBe("one");
-    },
-  );
+  test("if no node has the version, the run waits with a warning and resumes when a node registers it", async () => {
+    const at = await open(seed, { n1: [V1], n2: [V1], n3: [V1] });
+    const run = await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
+    for (const id of NODES) await at.stop(id);
+    await at.wait(Promise.all(NODES.map((id) => at.start(id, { workflows: [V2] }))));
+    const leader = await at.waitForLeader();
+    await at.wait(at.node(leader).getRun("one").signal("go"));
+    await at.advance(20_000);
+    expect(at.leader).toBe(leader);
+    expect(warnings(at, leader)).toBe(1);
+    const described = await at.wait(at.node(leader).getRun("one").describe());
+    expect(described).toMatchObject({ status: "running", waitingFor: "definition" });
+    const [other = ""] = NODES.filter((id) => id !== leader);
+    at.node(other).registerWorkflow(V1);
+    expect(await at.wait(at.node(other).getRun("one").waitForCompletion())).toBe("order 1");
+    expect(at.leader).toBe(other);
+    expect(run.workflowId).toBe("one");
+  });
 
-  slowTest(
-    "leadership stays when two nodes are each missing a definition that the other has",
-    async () => {
-      const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
-      await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
-      await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
-      const before = leaders(at, "n2").length;
-      await at.advance(180_000);
-      expect(leaders(at, "n2")).toHaveLength(before);
-      expect(at.leader).toBe("n1");
-      expect(warnings(at, "n1")).toBe(1);
-      // When the run that kept it is over, leadership goes to where the other one can run.
-      await at.wait(at.node("n2").getRun("one").signal("go"));
-      await at.wait(at.node("n3").getRun("two").signal("go"));
-      await at.wait(at.node("n2").getRun("one").waitForCompletion());
-      expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
-      expect(at.leader).toBe("n3");
-    },
-  );
+  test("leadership stays when two nodes are each missing a definition that the other has", async () => {
+    const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
+    await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
+    await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
+    const before = leaders(at, "n2").length;
+    await at.advance(180_000);
+    expect(leaders(at, "n2")).toHaveLength(before);
+    expect(at.leader).toBe("n1");
+    expect(warnings(at, "n1")).toBe(1);
+    // When the run that kept it is over, leadership goes to where the other one can run.
+    await at.wait(at.node("n2").getRun("one").signal("go"));
+    await at.wait(at.node("n3").getRun("two").signal("go"));
+    await at.wait(at.node("n2").getRun("one").waitForCompletion());
+    expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
+    expect(at.leader).toBe("n3");
+  });
 
   test("leadership goes to the node that has the most definitions in use", async () => {
     const at = await open(seed, { n1: [], n2: [V1], n3: [V1, OTHER] });
@@ -134,26 +116,19 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(at.leader).toBe("n3");
   });
 
-  slowTest(
-    "leadership moves because of definitions at most once a minute, even across leaders",
-    async () => {
-      const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
-      const first = await at.wait(
-        at.node("n2").startWorkflow(V1, undefined, { workflowId: "one" }),
-      );
-      await at.until(() => at.leader === "n2");
-      const moved = at.scheduler.now();
-      await at.wait(first.signal("go"));
-      await at.wait(first.waitForCompletion());
-      const two = await at.wait(
-        at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }),
-      );
-      await at.wait(two.signal("go"));
-      expect(await at.wait(two.waitForCompletion())).toBe("other 1");
-      expect(at.leader).toBe("n3");
-      expect(at.scheduler.now() - moved).toBeGreaterThan(59_000);
-    },
-  );
+  test("leadership moves because of definitions at most once a minute, even across leaders", async () => {
+    const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
+    const first = await at.wait(at.node("n2").startWorkflow(V1, undefined, { workflowId: "one" }));
+    await at.until(() => at.leader === "n2");
+    const moved = at.scheduler.now();
+    await at.wait(first.signal("go"));
+    await at.wait(first.waitForCompletion());
+    const two = await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
+    await at.wait(two.signal("go"));
+    expect(await at.wait(two.waitForCompletion())).toBe("other 1");
+    expect(at.leader).toBe("n3");
+    expect(at.scheduler.now() - moved).toBeGreaterThan(59_000);
+  });
 
   test("a follower without the definition sees the run end, and one that registers it late catches up", async () => {
     const at = await open(seed, { n1: [V1], n2: [V1], n3: [] });

@@ -13,7 +13,6 @@ import { RunClient } from "../../src/runtime/run-client.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
-import { slowTest } from "../support/suite.ts";
 import { makeWorld, type World, within } from "./virtual-node.ts";
 
 let calls = 0;
@@ -179,58 +178,52 @@ describe("eviction", () => {
     await within(world, core.close({ drainMs: 0 }));
   });
 
-  slowTest(
-    "maxResidentRuns: above it the longest idle runs are evicted at once, and all still end",
-    async () => {
-      const world = makeWorld();
-      const { core, client } = await open(world, { maxResidentRuns: 100 });
-      const starts = Array.from({ length: 1000 }, (_, at) =>
-        client.startWorkflow(waiter, undefined, { workflowId: `w-${at}` }),
-      );
-      const runs = await within(world, Promise.all(starts));
-      await pass(world, 1000);
-      expect(core.group.cachedRunCount).toBeLessThanOrEqual(100);
-      expect(core.group.activeRuns).toBe(1000);
-      await within(world, Promise.all(runs.map((run) => run.signal("go", "on"))));
-      const results = await within(world, Promise.all(runs.map((run) => run.waitForCompletion())));
-      expect(results).toEqual(runs.map(({ workflowId }) => [workflowId, "on", 1]));
-      await within(world, core.close({ drainMs: 0 }));
-    },
-  );
+  test("maxResidentRuns: above it the longest idle runs are evicted at once, and all still end", async () => {
+    const world = makeWorld();
+    const { core, client } = await open(world, { maxResidentRuns: 100 });
+    const starts = Array.from({ length: 1000 }, (_, at) =>
+      client.startWorkflow(waiter, undefined, { workflowId: `w-${at}` }),
+    );
+    const runs = await within(world, Promise.all(starts));
+    await pass(world, 1000);
+    expect(core.group.cachedRunCount).toBeLessThanOrEqual(100);
+    expect(core.group.activeRuns).toBe(1000);
+    await within(world, Promise.all(runs.map((run) => run.signal("go", "on"))));
+    const results = await within(world, Promise.all(runs.map((run) => run.waitForCompletion())));
+    expect(results).toEqual(runs.map(({ workflowId }) => [workflowId, "on", 1]));
+    await within(world, core.close({ drainMs: 0 }));
+  });
 
-  slowTest(
-    "after a restart a suspended run is not loaded until its next event; other runs are loaded at once",
-    async () => {
-      calls = 0;
-      const world = makeWorld();
-      const first = await open(world);
-      for (let at = 0; at < 200; at += 1) {
-        await within(
-          world,
-          first.client.startWorkflow(sleeper, 10 * MINUTE, { workflowId: `s-${at}` }),
-        );
-      }
-      await pass(world, 3 * MINUTE);
-      const run = await within(
+  test("after a restart a suspended run is not loaded until its next event; other runs are loaded at once", async () => {
+    calls = 0;
+    const world = makeWorld();
+    const first = await open(world);
+    for (let at = 0; at < 200; at += 1) {
+      await within(
         world,
-        first.client.startWorkflow(waiter, undefined, { workflowId: "w" }),
+        first.client.startWorkflow(sleeper, 10 * MINUTE, { workflowId: `s-${at}` }),
       );
-      await within(world, run.signal("nobody", 1));
-      await within(world, first.core.close({ drainMs: 0 }));
-      calls = 0;
-      const second = await open(world);
-      await pass(world, 1000);
-      expect([second.core.group.activeRuns, second.core.group.cachedRunCount, calls]).toEqual([
-        201, 1, 1,
-      ]);
-      const done = Array.from({ length: 200 }, (_, at) =>
-        second.client.getRun(`s-${at}`).waitForCompletion(),
-      );
-      expect(await within(world, Promise.all(done))).toEqual(Array(200).fill(10 * MINUTE));
-      expect(calls).toBe(201);
-      await within(world, second.core.close({ drainMs: 0 }));
-    },
-  );
+    }
+    await pass(world, 3 * MINUTE);
+    const run = await within(
+      world,
+      first.client.startWorkflow(waiter, undefined, { workflowId: "w" }),
+    );
+    await within(world, run.signal("nobody", 1));
+    await within(world, first.core.close({ drainMs: 0 }));
+    calls = 0;
+    const second = await open(world);
+    await pass(world, 1000);
+    expect([second.core.group.activeRuns, second.core.group.cachedRunCount, calls]).toEqual([
+      201, 1, 1,
+    ]);
+    const done = Array.from({ length: 200 }, (_, at) =>
+      second.client.getRun(`s-${at}`).waitForCompletion(),
+    );
+    expect(await within(world, Promise.all(done))).toEqual(Array(200).fill(10 * MINUTE));
+    expect(calls).toBe(201);
+    await within(world, second.core.close({ drainMs: 0 }));
+  });
 
   test("a suspended run whose timer fires on a node without its definition resumes when that is registered", async () => {
     const world = makeWorld();

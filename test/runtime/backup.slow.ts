@@ -20,7 +20,7 @@ import { GroupSnapshot } from "../../src/storage/group/snapshot.ts";
 import { LevelStore } from "../../src/storage/table/level-store.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { openServed } from "../server/support/served.ts";
-import { temporaryDirectory } from "../storage/support.ts";
+import { temporaryDirectory } from "../support/directories.ts";
 import { filesWith, keyOf, onlyKey, ringOf } from "../support/encrypted-files.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 

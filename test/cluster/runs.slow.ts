@@ -1,39 +1,24 @@
 // Goal: runs outlive their leaders, and no step whose outcome is known starts again (G2, G3, G4). Method: whole nodes on virtual time;
 // leaders are killed and cut off at seeded random times, and each call of a step's function is counted outside.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
+import { NODES, openCluster, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const ELECTION_MS = 120;
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
-function sleeper(): (ms: number) => Promise<void> {
-  return (ms) =>
-    new Promise((resolve) => {
-      cluster?.scheduler.setTimeout(resolve, ms);
-    });
-}
 
 async function openWalk(seed: number): Promise<{ at: NodeCluster; outside: Outside }> {
   const outside = new Outside();
-  const walk = defineWalk(outside, sleeper());
-  cluster = await NodeCluster.open({
-    nodes: NODES,
+  const walk = defineWalk(outside, pause);
+  const at = await openCluster({
     seed,
     workflows: [walk],
     onStep: outside.started,
   });
-  const at = cluster;
   outside.now = () => at.scheduler.now();
   return { at, outside };
 }
@@ -145,8 +130,7 @@ describe("a partitioned leader", () => {
           return [first, await ctx.step("after", () => `after ${first}`)];
         },
       );
-      cluster = await NodeCluster.open({
-        nodes: NODES,
+      const cluster = await openCluster({
         seed,
         workflows: [slow],
         onStep: (nodeId) => {
@@ -193,13 +177,11 @@ test.each(some([1, 2, 3, 4, 5], 2))(
           { retry: { initialInterval: 100, jitter: "none" } },
         ),
     );
-    cluster = await NodeCluster.open({
-      nodes: NODES,
+    const at = await openCluster({
       seed,
       workflows: [flaky],
       onStep: (nodeId) => starts.push(nodeId),
     });
-    const at = cluster;
     const old = await at.waitForLeader();
     await at.wait(at.node(old).startWorkflow(flaky, undefined, { workflowId: "w" }));
     await at.until(() => starts.length === 1);
@@ -223,13 +205,11 @@ const many = defineWorkflow({ name: "many", version: 1 }, async (ctx, count: num
 
 describe.each(some([1, 2, 3], 1))("a follower that missed many entries (SEED=%d)", (seed) => {
   test("catches up from a snapshot, and then leads", async () => {
-    cluster = await NodeCluster.open({
-      nodes: NODES,
+    const at = await openCluster({
       seed,
       workflows: [many],
       trailingEntries: 20,
     });
-    const at = cluster;
     const leader = await at.waitForLeader();
     const [away = "", other = ""] = NODES.filter((id) => id !== leader);
     const early = await at.wait(at.node(leader).startWorkflow(many, 400, { workflowId: "early" }));
@@ -261,8 +241,7 @@ test.each(some([1, 2], 1))(
   "five nodes keep working with two of them dead (SEED=%d)",
   async (seed) => {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
-    cluster = await NodeCluster.open({ nodes, seed, workflows: [many] });
-    const at = cluster;
+    const at = await openCluster({ nodes, seed, workflows: [many] });
     const leader = await at.waitForLeader();
     const [second = "", third = ""] = nodes.filter((id) => id !== leader);
     const run = await at.wait(at.node(third).startWorkflow(many, 100, { workflowId: "w" }));

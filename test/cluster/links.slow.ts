@@ -12,9 +12,9 @@ import { ServedNode } from "../../src/server/served-node.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { quorumText } from "../../src/view/cluster.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES, openCluster } from "./open.ts";
 
 const nothing = defineWorkflow({ name: "nothing", version: 1 }, async () => {});
-const NODES = ["n1", "n2", "n3"];
 /** A dead connection takes 7.5 s to break, and its link 5 s at most to be reported. */
 const DETECTED_MS = 13_000;
 /** Few heartbeats keep these tests quick. */
@@ -22,8 +22,7 @@ const TIMING = { tickMs: 60, electionTicksMax: 32 };
 
 /** A cluster that n1 leads. */
 async function open(nodes = NODES): Promise<NodeCluster> {
-  const cluster = await NodeCluster.open({ nodes, seed: 5, timing: TIMING, workflows: [nothing] });
-  onTestFinished(() => cluster.close());
+  const cluster = await openCluster({ nodes, seed: 5, timing: TIMING, workflows: [nothing] });
   await cluster.leadBy("n1");
   await cluster.converge();
   return cluster;

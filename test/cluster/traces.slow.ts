@@ -3,7 +3,7 @@
  * a start again. Method: three nodes on virtual time, some with the command levels of a release.
  */
 import { defineWorkflow } from "raftwork";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   COMMAND_LEVELS,
   type CommandLevels,
@@ -11,6 +11,7 @@ import {
 } from "../../src/model/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
+import { openCluster } from "./open.ts";
 
 const nodes = ["n1", "n2", "n3"];
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) =>
@@ -30,8 +31,7 @@ const workflows = [parent, child, plain];
 async function open(known?: number): Promise<NodeCluster> {
   const levels = { known, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS } as CommandLevels;
   const old = known === undefined ? null : { commandLevels: levels };
-  const cluster = await NodeCluster.open({ nodes, seed: 1, workflows, ...old });
-  onTestFinished(() => cluster.close());
+  const cluster = await openCluster({ nodes, seed: 1, workflows, ...old });
   if (old !== null) {
     await cluster.stop("n1");
     await cluster.wait(cluster.start("n1", { workflows }));

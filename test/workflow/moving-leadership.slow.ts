@@ -4,7 +4,7 @@
  * are committed at random, and the others receive them later, or as a snapshot. Leadership moves, also away from a node that does not
  * notice; nodes crash, miss the definition for a while, or have code that blocks their runs. The runs are random programs.
  *
- * `SEED=… SEEDS=… npx vitest run test/workflow/moving-leadership.test.ts` tries others.
+ * `SEED=… SEEDS=… npm run test:slow -- moving-leadership` tries others.
  */
 import { describe, expect, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";

@@ -3,11 +3,11 @@
 // disk; all on virtual time.
 import { describe, expect, test } from "vitest";
 import { finish } from "../support/log-node.ts";
-import { IS_SLOW, slowTest, some } from "../support/suite.ts";
+import { some } from "../support/suite.ts";
 import { SnapshotCluster } from "./snapshot-cluster.ts";
 
-/** Entries that a replica misses; in the quick suite as many as it takes for a snapshot under load. */
-const MISSED = IS_SLOW ? 5000 : 500;
+/** Entries that a replica misses. */
+const MISSED = 5000;
 
 /** Node 3 misses so much that the others do not have it any more. */
 async function left(cluster: SnapshotCluster, commands: number, width = 10): Promise<number> {
@@ -44,25 +44,22 @@ describe.each(some([21, 22, 23], 1))("a replica that was down (SEED=%d)", (seed)
     await cluster.close();
   });
 
-  slowTest(
-    "catches up although connections break, chunks are corrupted and messages are lost",
-    async () => {
-      const cluster = await SnapshotCluster.started({ seed });
-      const away = await left(cluster, 600);
-      cluster.network.faults = {
-        messageLossRatio: 0.05,
-        chunkLossRatio: 0.1,
-        chunkDamageRatio: 0.05,
-        chunkDelayMs: 2,
-      };
-      cluster.network.cut.delete(away);
-      await cluster.caughtUp(away);
-      cluster.network.faults = {};
-      await cluster.settle();
-      expect(cluster.node(away).sink.installed.length).toBeGreaterThan(0);
-      await cluster.close();
-    },
-  );
+  test("catches up although connections break, chunks are corrupted and messages are lost", async () => {
+    const cluster = await SnapshotCluster.started({ seed });
+    const away = await left(cluster, 600);
+    cluster.network.faults = {
+      messageLossRatio: 0.05,
+      chunkLossRatio: 0.1,
+      chunkDamageRatio: 0.05,
+      chunkDelayMs: 2,
+    };
+    cluster.network.cut.delete(away);
+    await cluster.caughtUp(away);
+    cluster.network.faults = {};
+    await cluster.settle();
+    expect(cluster.node(away).sink.installed.length).toBeGreaterThan(0);
+    await cluster.close();
+  });
 
   test("catches up when leaders repeatedly die while sending", async () => {
     const cluster = await SnapshotCluster.started({ seed });

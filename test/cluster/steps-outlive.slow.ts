@@ -2,26 +2,18 @@
  * Goal: a step that is older than a second outlives its leader: its worker continues, and the next leader accepts its result. Method:
  * whole nodes over the network in memory; every call of a step's function is recorded.
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
 import { defineQueue } from "../../src/api/queue.ts";
-import { slowTest } from "../support/suite.ts";
+import { openSteps } from "./open.ts";
 import { type Done, StepsWorld } from "./steps-world.ts";
-
-let world: StepsWorld | null = null;
-
-afterEach(async () => {
-  await world?.cluster.close();
-  world = null;
-});
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const OTHERS: StepOptions = { runOn: "others" };
 
 /** Eight steps that have been running for a second, four on each follower. */
 async function longRunning(ms: number, options: StepOptions = OTHERS): Promise<StepsWorld> {
-  const steps = await StepsWorld.open();
-  world = steps;
+  const steps = await openSteps();
   await steps.start({ count: 8, ms, options });
   await steps.cluster.until(() => steps.calls.length === 8);
   await steps.cluster.advance(1000);
@@ -64,8 +56,7 @@ describe("steps older than a second", () => {
   });
 
   test("continue under successive leaders; those running on a leader that dies run again", async () => {
-    const steps = await StepsWorld.open({ nodes: FIVE });
-    world = steps;
+    const steps = await openSteps({ nodes: FIVE });
     const { cluster } = steps;
     await steps.start({ count: 4, ms: 6000, options: OTHERS });
     await cluster.until(() => steps.calls.length === 4);
@@ -78,8 +69,7 @@ describe("steps older than a second", () => {
   });
 
   test("run again when their worker dies with the leader; those of the other worker continue", async () => {
-    const steps = await StepsWorld.open({ nodes: FIVE });
-    world = steps;
+    const steps = await openSteps({ nodes: FIVE });
     const { cluster } = steps;
     await steps.start({ count: 8, ms: 3000, options: OTHERS });
     await cluster.until(() => steps.calls.length === 8);
@@ -97,26 +87,22 @@ describe("steps older than a second", () => {
     expect(last - begun).toBeLessThan(1200);
   });
 
-  slowTest(
-    "run again when their worker is isolated while the leader dies, and are aborted there first",
-    async () => {
-      const steps = await StepsWorld.open({ nodes: FIVE });
-      world = steps;
-      const { cluster } = steps;
-      await steps.start({ count: 4, ms: 6000, options: OTHERS });
-      await cluster.until(() => steps.calls.length === 4);
-      await cluster.advance(1000);
-      const [cut = ""] = steps.others;
-      cluster.network.isolate(cut);
-      cluster.kill(steps.leader);
-      const done = await endOf(steps);
-      expect(attemptsOf(done)).toEqual([1, 1, 1, 2]);
-      expect(steps.aborted).toEqual([`${cut}: ERR_NOT_LEADER`]);
-      cluster.network.healAll();
-      await cluster.converge();
-      expect(steps.calls).toHaveLength(5);
-    },
-  );
+  test("run again when their worker is isolated while the leader dies, and are aborted there first", async () => {
+    const steps = await openSteps({ nodes: FIVE });
+    const { cluster } = steps;
+    await steps.start({ count: 4, ms: 6000, options: OTHERS });
+    await cluster.until(() => steps.calls.length === 4);
+    await cluster.advance(1000);
+    const [cut = ""] = steps.others;
+    cluster.network.isolate(cut);
+    cluster.kill(steps.leader);
+    const done = await endOf(steps);
+    expect(attemptsOf(done)).toEqual([1, 1, 1, 2]);
+    expect(steps.aborted).toEqual([`${cut}: ERR_NOT_LEADER`]);
+    cluster.network.healAll();
+    await cluster.converge();
+    expect(steps.calls).toHaveLength(5);
+  });
 
   test("that fail under the next leader are retried up to their limit", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 10 };
@@ -129,9 +115,8 @@ describe("steps older than a second", () => {
     expect(steps.calls).toHaveLength(16);
   });
 
-  slowTest("are forgotten by a node that learns from a snapshot that they are over", async () => {
-    const steps = await StepsWorld.open({ trailingEntries: 0 });
-    world = steps;
+  test("are forgotten by a node that learns from a snapshot that they are over", async () => {
+    const steps = await openSteps({ trailingEntries: 0 });
     const { cluster } = steps;
     const { ended } = await steps.start({ count: 4, ms: 1500, options: OTHERS });
     await cluster.until(() => steps.calls.length === 4);
@@ -260,8 +245,7 @@ describe("steps older than a second that the leader runs itself", () => {
 
   test("are counted in their queue by the next leader", async () => {
     const queue = defineQueue({ name: "two", concurrency: 2 });
-    const steps = await StepsWorld.open();
-    world = steps;
+    const steps = await openSteps();
     const { cluster, others } = steps;
     await steps.start({ count: 4, ms: 3000, options: { ...OWN, queue } });
     await cluster.advance(1500);
@@ -274,8 +258,7 @@ describe("steps older than a second that the leader runs itself", () => {
 });
 
 test("a younger step of the leader runs again when another node leads", async () => {
-  const steps = await StepsWorld.open();
-  world = steps;
+  const steps = await openSteps();
   const { cluster, others } = steps;
   await steps.start({ count: 4, ms: 2000, options: { runOn: "leader" } });
   await cluster.until(() => steps.calls.length === 4);

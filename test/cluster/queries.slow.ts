@@ -1,23 +1,14 @@
 // Goal: a query is answered on any node, as long as one reachable node can run the workflow. Method: whole nodes on virtual time, each
 // with its own workflows; the functions differ from node to node.
-import { afterEach, describe, expect, test } from "vitest";
-import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
+import { describe, expect, test } from "vitest";
+import { defineWorkflow } from "../../src/api/definition.ts";
 import {
   NoQuorumError,
   QueryFailedError,
   WorkflowNotRegisteredError,
 } from "../../src/errors/index.ts";
-import { NodeCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { NODES, openWithWorkflows } from "./open.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 const sums = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
   let total = 0;
@@ -33,20 +24,9 @@ const changed = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
   await new Promise(() => {});
 });
 
-async function open(
-  seed: number,
-  workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
-): Promise<NodeCluster> {
-  const at = new NodeCluster({ nodes: NODES, seed });
-  cluster = at;
-  await at.wait(Promise.all(NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }))));
-  await at.until(() => NODES.every((id) => at.voters(id).length === NODES.length));
-  return at;
-}
-
 describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
   test("a node without the workflow forwards to one that has it, while the run is open and after it has ended", async () => {
-    const at = await open(seed, { n2: [sums] });
+    const at = await openWithWorkflows(seed, { n2: [sums] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     await at.wait(run.signal("add", 4));
     for (const id of NODES) {
@@ -64,7 +44,7 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
   });
 
   test("if the run is blocked on one node another answers; if it is blocked on all, the caller gets the reason", async () => {
-    const at = await open(seed, { n1: [changed], n2: [sums], n3: [changed] });
+    const at = await openWithWorkflows(seed, { n1: [changed], n2: [sums], n3: [changed] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     await at.wait(run.signal("add", 4));
     for (const id of NODES) {
@@ -79,7 +59,7 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
   });
 
   test("when the only node with the workflow does not respond, the caller gets an error that says so", async () => {
-    const at = await open(seed, { n2: [sums] });
+    const at = await openWithWorkflows(seed, { n2: [sums] });
     await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");
     const asked = at.wait(at.node("n1").getRun("s").query("total"));
@@ -94,19 +74,16 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     );
   });
 
-  slowTest(
-    "more concurrent queries than may be in flight to one node are all answered by it",
-    async () => {
-      const at = await open(seed, { n2: [sums] });
-      const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
-      await at.wait(run.signal("add", 4));
-      const asked = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
-      expect(new Set(await at.wait(Promise.all(asked)))).toEqual(new Set([4]));
-    },
-  );
+  test("more concurrent queries than may be in flight to one node are all answered by it", async () => {
+    const at = await openWithWorkflows(seed, { n2: [sums] });
+    const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
+    await at.wait(run.signal("add", 4));
+    const asked = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
+    expect(new Set(await at.wait(Promise.all(asked)))).toEqual(new Set([4]));
+  });
 
   test("without a majority a query fails", async () => {
-    const at = await open(seed, { n1: [sums], n2: [sums], n3: [sums] });
+    const at = await openWithWorkflows(seed, { n1: [sums], n2: [sums], n3: [sums] });
     await at.wait(at.node("n1").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");
     at.kill("n3");

@@ -10,6 +10,7 @@ import { defineGraph } from "../../../src/index.ts";
 import { SimulatedCluster } from "../../../src/testing/simulated-cluster.ts";
 import { TestCluster } from "../../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../../src/testing/test-runtime.ts";
+import { deferred } from "../../support/promises.ts";
 
 const RESIDENT_MAX = 4;
 const queue = defineQueue({ name: "one", concurrency: 1 });
@@ -34,10 +35,7 @@ class Nodes extends TestCluster {
     });
     super(cluster);
     this.cluster = cluster;
-    let open = (): void => {};
-    const opened = new Promise<void>((resolve) => {
-      open = resolve;
-    });
+    const { promise: opened, resolve: open } = deferred();
     this.#gate = { opened, open };
   }
 

@@ -1,6 +1,6 @@
 // Goal: cluster scenarios in which networks and disks are bad, and those in which a cluster grows and shrinks. Method:
 // whole nodes on virtual time; the clients' results are checked for linearizability.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { WorkflowRun } from "../../src/api/run.ts";
 import { OverloadedError, RaftworkError } from "../../src/errors/index.ts";
@@ -13,12 +13,9 @@ import {
   registerModel,
 } from "../simulation/models.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { NODES, openWithLeader, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
-
-const NODES = ["n1", "n2", "n3"];
-let cluster: NodeCluster | null = null;
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
   const seen: unknown[] = [];
@@ -38,24 +35,10 @@ const ticker = defineWorkflow({ name: "ticker", version: 1 }, async (ctx, steps:
   return steps;
 });
 
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
-
 async function open(options: Partial<NodeClusterOptions> & { seed: number }): Promise<NodeCluster> {
-  cluster = await NodeCluster.open({
-    nodes: NODES,
+  return openWithLeader({
     workflows: [gather, count, ticker],
     ...options,
-  });
-  await cluster.waitForLeader();
-  return cluster;
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    cluster?.scheduler.setTimeout(resolve, ms);
   });
 }
 
@@ -175,7 +158,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   ];
   for (const { by, trailingEntries, snapshots } of ways) {
     const name = `scenario 131: a follower that is cut off for five minutes under load catches up by ${by}, and can lead`;
-    slowTest(name, async () => {
+    test(name, async () => {
       // Slow ticks: five minutes have three thousand of them.
       const timing = { tickMs: 100 };
       const at = await open({ seed, trailingEntries, timing });
@@ -200,40 +183,37 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     });
   }
 
-  slowTest(
-    "scenario 130: a leader is cut off from both followers; its writes fail or wait, and no history diverges",
-    async () => {
-      const at = await open({ seed });
-      const dice = new SeededRandom(seed);
-      await at.wait(at.node("n1").startWorkflow(gather, 1_000_000, { workflowId: "list" }));
-      const clients = new ListClients(at, seed);
-      for (let cut = 0; cut < 3; cut += 1) {
-        await at.advance(100 + dice.next() * 100);
-        const old = await at.waitForLeader();
-        at.network.isolate(old);
-        await at.until(() => at.leader !== null && at.leader !== old);
-        await at.advance(300 + dice.next() * 500);
-        at.network.healAll();
-        await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));
-      }
-      await at.advance(500);
-      await clients.end();
-      const finals = await Promise.all(
-        NODES.map((id) => at.wait(sentTo(at.node(id).getRun("list")))),
-      );
-      const [final = [], ...others] = finals;
-      for (const other of others) expect(other).toEqual(final);
-      expect(new Set(final).size).toBe(final.length);
-      expect(final.length).toBeGreaterThan(50);
-      // The minority was asked, and did not say yes.
-      expect(clients.errors.length).toBeGreaterThan(0);
-      for (const { code } of clients.errors) {
-        expect(["ERR_NO_QUORUM", "ERR_OUTCOME_UNKNOWN", "ERR_NOT_LEADER"]).toContain(code);
-      }
-      expect(explained(clients.list, final)).toBeNull();
-      expect(judge(asRegister(clients.list), registerModel).outcome).toBe("linearizable");
-    },
-  );
+  test("scenario 130: a leader is cut off from both followers; its writes fail or wait, and no history diverges", async () => {
+    const at = await open({ seed });
+    const dice = new SeededRandom(seed);
+    await at.wait(at.node("n1").startWorkflow(gather, 1_000_000, { workflowId: "list" }));
+    const clients = new ListClients(at, seed);
+    for (let cut = 0; cut < 3; cut += 1) {
+      await at.advance(100 + dice.next() * 100);
+      const old = await at.waitForLeader();
+      at.network.isolate(old);
+      await at.until(() => at.leader !== null && at.leader !== old);
+      await at.advance(300 + dice.next() * 500);
+      at.network.healAll();
+      await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));
+    }
+    await at.advance(500);
+    await clients.end();
+    const finals = await Promise.all(
+      NODES.map((id) => at.wait(sentTo(at.node(id).getRun("list")))),
+    );
+    const [final = [], ...others] = finals;
+    for (const other of others) expect(other).toEqual(final);
+    expect(new Set(final).size).toBe(final.length);
+    expect(final.length).toBeGreaterThan(50);
+    // The minority was asked, and did not say yes.
+    expect(clients.errors.length).toBeGreaterThan(0);
+    for (const { code } of clients.errors) {
+      expect(["ERR_NO_QUORUM", "ERR_OUTCOME_UNKNOWN", "ERR_NOT_LEADER"]).toContain(code);
+    }
+    expect(explained(clients.list, final)).toBeNull();
+    expect(judge(asRegister(clients.list), registerModel).outcome).toBe("linearizable");
+  });
 
   test("a follower that dies during a partition and restarts catches up long before keepalive detects its old streams", async () => {
     const at = await open({ seed });
@@ -254,48 +234,45 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(at.scheduler.now() - diedAt).toBeLessThan(at.network.stallMs);
   });
 
-  slowTest(
-    "scenario 136: one node grows to three and shrinks to one under load, and no request fails",
-    async () => {
-      const at = await open({ seed, nodes: ["n1"] });
-      const run = await at.wait(at.node("n1").startWorkflow(gather, 400, { workflowId: "g" }));
-      let sent = 0;
-      const load = (async (): Promise<void> => {
-        while (sent < 400) {
-          await run.signal("add", sent);
-          sent += 1;
-          await pause(5);
-        }
-      })();
-      const configured = (voters: number): boolean =>
-        at.living.every((id) => {
-          const conf = at.core(id).cluster?.configuration();
-          const isAtRest = conf?.learners.length === 0 && conf.votersOutgoing.length === 0;
-          return isAtRest && conf.voters.length === voters;
-        });
-      for (const id of ["n2", "n3"]) {
-        await at.advance(50);
-        await at.wait(at.start(id, { initialNodes: [], join: ["n1"] }));
+  test("scenario 136: one node grows to three and shrinks to one under load, and no request fails", async () => {
+    const at = await open({ seed, nodes: ["n1"] });
+    const run = await at.wait(at.node("n1").startWorkflow(gather, 400, { workflowId: "g" }));
+    let sent = 0;
+    const load = (async (): Promise<void> => {
+      while (sent < 400) {
+        await run.signal("add", sent);
+        sent += 1;
+        await pause(5);
       }
-      await at.until(() => at.living.length === 3 && configured(3));
-      const whileWhole = sent;
-      for (const id of ["n3", "n2"]) {
-        await at.advance(50);
-        await at.wait(at.node("n1").cluster.remove(id));
-        await at.until(() => at.events.some((event) => event.startsWith(`${id}: fatal`)));
-        at.kill(id);
-      }
-      await at.until(() => configured(1));
-      // All of it happened under load.
-      expect(whileWhole).toBeGreaterThan(0);
-      expect(sent).toBeLessThan(400);
-      await at.wait(load);
-      expect(await at.wait(run.waitForCompletion())).toBe(400);
-      expect(await at.wait(sentTo(at.node("n1").getRun("g")))).toEqual(
-        Array.from({ length: 400 }, (_, number) => number),
-      );
-    },
-  );
+    })();
+    const configured = (voters: number): boolean =>
+      at.living.every((id) => {
+        const conf = at.core(id).cluster?.configuration();
+        const isAtRest = conf?.learners.length === 0 && conf.votersOutgoing.length === 0;
+        return isAtRest && conf.voters.length === voters;
+      });
+    for (const id of ["n2", "n3"]) {
+      await at.advance(50);
+      await at.wait(at.start(id, { initialNodes: [], join: ["n1"] }));
+    }
+    await at.until(() => at.living.length === 3 && configured(3));
+    const whileWhole = sent;
+    for (const id of ["n3", "n2"]) {
+      await at.advance(50);
+      await at.wait(at.node("n1").cluster.remove(id));
+      await at.until(() => at.events.some((event) => event.startsWith(`${id}: fatal`)));
+      at.kill(id);
+    }
+    await at.until(() => configured(1));
+    // All of it happened under load.
+    expect(whileWhole).toBeGreaterThan(0);
+    expect(sent).toBeLessThan(400);
+    await at.wait(load);
+    expect(await at.wait(run.waitForCompletion())).toBe(400);
+    expect(await at.wait(sentTo(at.node("n1").getRun("g")))).toEqual(
+      Array.from({ length: 400 }, (_, number) => number),
+    );
+  });
 
   test("scenario 139: one follower's slow disk does not slow the cluster", async () => {
     const at = await open({ seed });
@@ -314,53 +291,50 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await at.converge();
   });
 
-  slowTest(
-    "scenario 139: a slow disk on the leader causes refusals, and accepted work is bounded and durable",
-    async () => {
-      const limits = { inFlightBytesMax: 400_000, payloadBytesMax: 65_536, entryBytesMax: 131_072 };
-      const at = await open({ seed, limits });
-      const leader = await at.waitForLeader();
-      const run = await at.wait(at.node(leader).startWorkflow(gather, 1_000, { workflowId: "g" }));
-      for (const id of NODES) at.disk(id).setFaults({ writeDelayMs: 100 });
-      const text = "x".repeat(20_000);
-      let accepted = 0;
-      let inFlight = 0;
-      let most = 0;
-      const refused: unknown[] = [];
-      const calls: Promise<void>[] = [];
-      for (let round = 0; round < 40; round += 1) {
-        for (let call = 0; call < 10; call += 1) {
-          inFlight += 1;
-          const sent = run.signal("add", text).then(
-            () => {
-              accepted += 1;
-            },
-            (error: unknown) => {
-              refused.push(error);
-            },
-          );
-          calls.push(
-            sent.finally(() => {
-              inFlight -= 1;
-            }),
-          );
-        }
-        await at.advance(25);
-        most = Math.max(most, inFlight);
+  test("scenario 139: a slow disk on the leader causes refusals, and accepted work is bounded and durable", async () => {
+    const limits = { inFlightBytesMax: 400_000, payloadBytesMax: 65_536, entryBytesMax: 131_072 };
+    const at = await open({ seed, limits });
+    const leader = await at.waitForLeader();
+    const run = await at.wait(at.node(leader).startWorkflow(gather, 1_000, { workflowId: "g" }));
+    for (const id of NODES) at.disk(id).setFaults({ writeDelayMs: 100 });
+    const text = "x".repeat(20_000);
+    let accepted = 0;
+    let inFlight = 0;
+    let most = 0;
+    const refused: unknown[] = [];
+    const calls: Promise<void>[] = [];
+    for (let round = 0; round < 40; round += 1) {
+      for (let call = 0; call < 10; call += 1) {
+        inFlight += 1;
+        const sent = run.signal("add", text).then(
+          () => {
+            accepted += 1;
+          },
+          (error: unknown) => {
+            refused.push(error);
+          },
+        );
+        calls.push(
+          sent.finally(() => {
+            inFlight -= 1;
+          }),
+        );
       }
-      await at.wait(Promise.all(calls));
-      for (const error of refused) expect(error).toBeInstanceOf(OverloadedError);
-      expect(refused.length).toBeGreaterThan(0);
-      expect(accepted).toBeGreaterThan(40);
-      // Of what waits there is no more than the limit, and the round that has just come.
-      expect(most * text.length).toBeLessThan(limits.inFlightBytesMax + 10 * text.length);
-      for (const id of NODES) at.disk(id).setFaults({ writeDelayMs: 0.2 });
-      await at.converge();
-      for (const id of NODES) {
-        expect(await at.wait(sentTo(at.node(id).getRun("g")))).toHaveLength(accepted);
-      }
-    },
-  );
+      await at.advance(25);
+      most = Math.max(most, inFlight);
+    }
+    await at.wait(Promise.all(calls));
+    for (const error of refused) expect(error).toBeInstanceOf(OverloadedError);
+    expect(refused.length).toBeGreaterThan(0);
+    expect(accepted).toBeGreaterThan(40);
+    // Of what waits there is no more than the limit, and the round that has just come.
+    expect(most * text.length).toBeLessThan(limits.inFlightBytesMax + 10 * text.length);
+    for (const id of NODES) at.disk(id).setFaults({ writeDelayMs: 0.2 });
+    await at.converge();
+    for (const id of NODES) {
+      expect(await at.wait(sentTo(at.node(id).getRun("g")))).toHaveLength(accepted);
+    }
+  });
 
   test("scenario 141: all runs end correctly when a third of the messages are lost and others are duplicated and delayed", async () => {
     const outside = new Outside();

@@ -6,7 +6,6 @@ import { NoQuorumError } from "../../src/errors/index.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
 import { quorumText } from "../../src/view/cluster.ts";
 import { NodeCluster, type NodeClusterOptions, type TestNodeOptions } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NINE = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"];
@@ -102,7 +101,7 @@ describe("a learner", () => {
     expect(new Set(outcomes.map(({ result }) => result))).toEqual(new Set(FIVE));
   });
 
-  slowTest("that dies or freezes costs no quorum, and its steps run elsewhere", async () => {
+  test("that dies or freezes costs no quorum, and its steps run elsewhere", async () => {
     await open();
     const [dead = "", frozen = ""] = learners();
     const [follower = ""] = followers();
@@ -127,7 +126,7 @@ describe("a learner", () => {
     expect(await spreadFrom(learner)).toContain(learner);
   });
 
-  slowTest("leaves without a change of the voters", async () => {
+  test("leaves without a change of the voters", async () => {
     await open();
     const [before, [learner = ""]] = [voters(), learners()];
     await cluster.wait(cluster.node(learner).cluster.leave());
@@ -153,7 +152,7 @@ describe("an unreachable voter", () => {
     expect(await spreadFrom(away)).toContain(away);
   });
 
-  slowTest("is replaced after five minutes by default", async () => {
+  test("is replaced after five minutes by default", async () => {
     await open({
       nodes: NINE.slice(0, 4),
       replaceVoterAfterMs: undefined,
@@ -166,7 +165,7 @@ describe("an unreachable voter", () => {
     await untilReplaced(away, 4000);
   });
 
-  slowTest("stays a voter if it returns in time, however often it is away", async () => {
+  test("stays a voter if it returns in time, however often it is away", async () => {
     await open();
     const [away = ""] = followers();
     takeChanges();
@@ -179,7 +178,7 @@ describe("an unreachable voter", () => {
     expect(takeChanges()).toEqual([]);
   });
 
-  slowTest("stays a voter until a learner is reachable", async () => {
+  test("stays a voter until a learner is reachable", async () => {
     await open();
     const [[away = ""], spare] = [followers(), learners()];
     for (const id of [away, ...spare]) cluster.kill(id);
@@ -260,7 +259,7 @@ describe.each(seeds(1, 2))("a learner is promoted at once (SEED=%d)", (seed) => 
 });
 
 describe("the value in force", () => {
-  slowTest("is the highest that a member sets, and all vote again when none sets one", async () => {
+  test("is the highest that a member sets, and all vote again when none sets one", async () => {
     await open({ nodes: NINE.slice(0, 6), votersMax: undefined });
     for (const [nodeId, votersMax, inForce] of [
       ["n1", 3, 3],
@@ -341,7 +340,6 @@ async function votersDieInTurn(seed: number): Promise<void> {
 }
 
 for (const seed of seeds(1, 1)) {
-  slowTest(`nine nodes finish their runs while the voters die in turn (SEED=${seed})`, () =>
-    votersDieInTurn(seed),
-  );
+  test(`nine nodes finish their runs while the voters die in turn (SEED=${seed})`, () =>
+    votersDieInTurn(seed));
 }

@@ -1,12 +1,11 @@
 // Goal: nodes whose messages take longer than an election timeout run steps, replace a dead leader, and never have two leaders that start
 // steps. Method: whole nodes on virtual time; every message takes 200 ms, from the first one on.
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { NODES, newCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
-const NODES = ["n1", "n2", "n3"];
 const WAY_MS = 200;
 /** Duration of a step: a round trip, plus disks and timers. */
 const STEP_MS = 2 * WAY_MS + 100;
@@ -16,13 +15,6 @@ interface Start {
   readonly nodeId: string;
   readonly atMs: number;
 }
-
-let cluster: NodeCluster | null = null;
-
-afterEach(async () => {
-  await cluster?.close();
-  cluster = null;
-});
 
 const work = defineWorkflow({ name: "work", version: 1 }, async (ctx, steps: number) => {
   const made: number[] = [];
@@ -34,8 +26,7 @@ async function openFarApart(seed: number, starts: Start[] = []): Promise<NodeClu
   const onStep = (nodeId: string): void => {
     starts.push({ nodeId, atMs: at.scheduler.now() });
   };
-  const at = new NodeCluster({ nodes: NODES, seed, workflows: [work], onStep });
-  cluster = at;
+  const at = newCluster({ seed, workflows: [work], onStep });
   at.network.setFaults({ delayMinMs: WAY_MS, delayMaxMs: WAY_MS + 10 });
   await at.wait(Promise.all(NODES.map((nodeId) => at.start(nodeId))));
   await at.until(() => NODES.every((nodeId) => at.voters(nodeId).length === NODES.length));
@@ -43,7 +34,7 @@ async function openFarApart(seed: number, starts: Start[] = []): Promise<NodeClu
 }
 
 describe.each(seeds(1, 20))("nodes 200 ms apart (SEED=%d)", (seed) => {
-  slowTest("run sequential steps, and replace a killed leader after four round trips", async () => {
+  test("run sequential steps, and replace a killed leader after four round trips", async () => {
     const at = await openFarApart(seed);
     const leader = await at.waitForLeader();
     for (const nodeId of [leader, NODES.find((id) => id !== leader) ?? ""]) {

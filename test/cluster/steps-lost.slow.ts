@@ -2,17 +2,10 @@
  * Goal: whichever node dies, is stopped, cut off or closed, a committed step never runs again, and a step in flight is retried with the
  * same key. Method: whole nodes over the network in memory; every call of a step's function is recorded.
  */
-import { afterEach, describe, expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
-import { slowTest } from "../support/suite.ts";
+import { openSteps } from "./open.ts";
 import { type Done, StepsWorld } from "./steps-world.ts";
-
-let world: StepsWorld | null = null;
-
-afterEach(async () => {
-  await world?.cluster.close();
-  world = null;
-});
 
 const OTHERS: StepOptions = { runOn: "others" };
 
@@ -20,8 +13,7 @@ const OTHERS: StepOptions = { runOn: "others" };
 async function underWay(
   options: StepOptions = OTHERS,
 ): Promise<{ steps: StepsWorld; ended: Promise<Done[]>; node: string; other: string }> {
-  const steps = await StepsWorld.open();
-  world = steps;
+  const steps = await openSteps();
   const { ended } = await steps.start({ count: 8, ms: 1000, options });
   await steps.cluster.advance(300);
   expect(steps.calls).toHaveLength(8);
@@ -43,23 +35,20 @@ describe("steps on a remote worker", () => {
     ).toBeLessThan(700);
   });
 
-  slowTest(
-    "run again when the worker is paused, and its reports after it resumes are ignored",
-    async () => {
-      const { steps, ended, node } = await underWay();
-      const { cluster } = steps;
-      cluster.pause(node);
-      const done = await cluster.wait(ended);
-      expect(done.filter(({ attempt }) => attempt === 2)).toHaveLength(4);
-      cluster.resume(node);
-      await cluster.advance(3000);
-      await cluster.converge();
-      expect(steps.calls).toHaveLength(12);
-      expect(
-        await cluster.wait(cluster.node(node).getRun(steps.many, "w").waitForCompletion()),
-      ).toEqual(done);
-    },
-  );
+  test("run again when the worker is paused, and its reports after it resumes are ignored", async () => {
+    const { steps, ended, node } = await underWay();
+    const { cluster } = steps;
+    cluster.pause(node);
+    const done = await cluster.wait(ended);
+    expect(done.filter(({ attempt }) => attempt === 2)).toHaveLength(4);
+    cluster.resume(node);
+    await cluster.advance(3000);
+    await cluster.converge();
+    expect(steps.calls).toHaveLength(12);
+    expect(
+      await cluster.wait(cluster.node(node).getRun(steps.many, "w").waitForCompletion()),
+    ).toEqual(done);
+  });
 
   test("run again when the leader dies, and are aborted on their worker", async () => {
     const { steps, ended, node, other } = await underWay();
@@ -85,8 +74,7 @@ describe("steps on a remote worker", () => {
   });
 
   test("use an attempt when the worker dies during a pause, also if the run is resumed as it is evicted", async () => {
-    const steps = await StepsWorld.open({ execution: { idleEvictionMs: 400 } });
-    world = steps;
+    const steps = await openSteps({ execution: { idleEvictionMs: 400 } });
     const { cluster, leader } = steps;
     const { ended } = await steps.start({ count: 1, ms: 1000, options: OTHERS });
     await cluster.until(() => steps.calls.length === 1);
@@ -114,8 +102,7 @@ describe("steps on a remote worker", () => {
   });
 
   test("are resent when a response is lost, and started once", async () => {
-    const steps = await StepsWorld.open();
-    world = steps;
+    const steps = await openSteps();
     const { cluster, leader, others } = steps;
     await steps.run({ count: 1, ms: 1, options: OTHERS }, "warm");
     for (let round = 0; round < 5; round += 1) {

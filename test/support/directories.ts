@@ -1,0 +1,21 @@
+/** Temporary directories that are removed after the hooks which close what is in them. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterAll, onTestFinished } from "vitest";
+
+/** Creates a directory for the running test. Call it in the test or in `beforeEach`. */
+export function temporaryDirectory(): string {
+  return makeDirectory(onTestFinished);
+}
+
+/** Creates a directory for all tests of a file or a `describe`. Call it before declaring hooks. */
+export function suiteDirectory(): string {
+  return makeDirectory(afterAll);
+}
+
+function makeDirectory(onEnd: (remove: () => void) => void): string {
+  const directory = mkdtempSync(join(tmpdir(), "raftwork-"));
+  onEnd(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  return directory;
+}
