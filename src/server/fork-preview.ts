@@ -6,6 +6,7 @@ import * as v from "valibot";
 import type { ForkRequest } from "../api/service.ts";
 import { ForkRefusedError, RaftworkError, WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunView } from "../machine/machine.ts";
+import { assertWellFormed } from "../model/names.ts";
 import { isChildKey } from "../model/operation-key.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { ForkPreviewAnswer, RepeatedStep } from "../view/fork-preview.ts";
@@ -99,6 +100,7 @@ export const forkPreviewRoutes: readonly Route[] = [
       const { node, view, abortSignal } = call;
       const { cause, runs: listed = [], children = "restart" } = call.body;
       if (cause !== undefined) checkCauseVisible(call, cause);
+      for (const { workflowId } of listed) assertWellFormed(workflowId, "runs: workflowId");
       const names =
         cause === undefined ? listed : await call.causes.runsOf(node, cause, view.areHidden);
       const { calls, reader } = node.core.group;

@@ -107,6 +107,8 @@ test("a preview is refused like its fork, and a list counts such runs", async ()
   expect([refused.status, refused.body["code"]]).toEqual([409, "ERR_FORK_REFUSED"]);
   expect((await served.post("/runs/b/fork/preview", { from: -1 })).status).toBe(400);
   expect((await served.post("/forks/preview", {})).status).toBe(400);
+  const malformed = [{ workflowId: "a\u0000", runNumber: 1 }];
+  expect((await served.post("/forks/preview", { runs: malformed })).status).toBe(400);
   const runs = ["a", "b", "gone"].map((workflowId) => ({ workflowId, runNumber: 1 }));
   expect((await served.post("/forks/preview", { runs })).body).toMatchObject({
     runs: 3,
