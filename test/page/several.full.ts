@@ -47,7 +47,7 @@ test("selected runs are rerun together; a refusal is shown in the run's row", as
   const bar = page.getByRole("region", { name: "Selected runs" });
   await bar.getByText("4 selected").waitFor();
   // Actions that do not apply to these runs are not offered.
-  expect(await bar.locator(".actions button").allTextContents()).toEqual(["Rerun"]);
+  expect(await bar.locator(".actions button").allTextContents()).toEqual(["Rerun", "Delete"]);
 
   // Another client starts one of them just before the request.
   await page.route("**/runs/order-60005/rerun**", async (route) => {
