@@ -101,6 +101,18 @@ export class HeartbeatTimeoutError extends RaftworkError {
   }
 }
 
+/**
+ * Thrown by a step to end its attempts, as if it were listed in `retry.nonRetryableErrors`.
+ *
+ * ```ts
+ * if (response.status === 400) throw new NonRetryableError("the address is invalid");
+ * ```
+ */
+export class NonRetryableError extends RaftworkError {
+  readonly code = "ERR_NON_RETRYABLE";
+  readonly retryable = false;
+}
+
 /** The process died or was unresponsive after a step had started, and it is unknown whether the step took effect. */
 export class StepInterruptedError extends RaftworkError {
   readonly code = "ERR_STEP_INTERRUPTED";

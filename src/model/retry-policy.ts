@@ -2,7 +2,7 @@
  * Retry policies: how often and when a failed step is retried. The decision is made once and recorded as a command; it is never
  * recomputed.
  */
-import { InvalidArgumentError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
+import { InvalidArgumentError, NonRetryableError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { Random } from "../util/random.ts";
 import { errorOf, failureOf, isInstance, matchesError } from "./failure.ts";
@@ -165,7 +165,7 @@ function refusalOf(
   attempt: number,
   error: unknown,
 ): RetryDecision | null {
-  for (const kind of policy.nonRetryableErrors) {
+  for (const kind of [NonRetryableError, ...policy.nonRetryableErrors]) {
     if (matchesError(error, kind)) return fail("nonRetryableErrors");
   }
   // After the last attempt, `shouldRetry` could change only the reason.

@@ -214,6 +214,14 @@ function withExclusiveHandlers(program: Program, random: fc.Random): Program {
   return { ...program, root: { ...program.root, exclusive: true }, actions: all };
 }
 
+/** Makes some of the steps that are retried throw final errors. */
+function markFinalErrors(program: Program, random: fc.Random): void {
+  for (const one of flatten(program)) {
+    if ("retries" in one && "fails" in one && random.nextInt(1, 100) <= 30)
+      Object.assign(one, { final: true });
+  }
+}
+
 /** Drops the options that were not drawn, and copies the parts that were drawn twice. */
 function throughJson(program: Program): Program {
   return JSON.parse(JSON.stringify(program)) as Program;
@@ -232,7 +240,9 @@ class Programs extends fc.Arbitrary<Program> {
     };
     const isDeployed = random.nextInt(1, 100) <= 37;
     const deployed = isDeployed ? withDeployment(program, random) : program;
-    return new fc.Value(throughJson(withExclusiveHandlers(deployed, random)), undefined);
+    const whole = throughJson(withExclusiveHandlers(deployed, random));
+    markFinalErrors(whole, random);
+    return new fc.Value(whole, undefined);
   }
 
   canShrinkWithoutContext(_value: unknown): _value is Program {

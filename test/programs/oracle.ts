@@ -192,6 +192,20 @@ const CHECKS: Readonly<Record<string, Check>> = {
     }
   },
 
+  *"a NonRetryableError ends the attempts"({ ledger }) {
+    for (const { site, isUndo, outcome, lost, endedAt, ...failed } of ledger.attempts) {
+      if (!site.work.final || isUndo || outcome !== "failed" || lost !== null) continue;
+      // A crash may have lost the failure before it was committed.
+      const until = ledger.crashes.find((at) => at > failed.startedAt) ?? Infinity;
+      const isRetry = ({ idempotencyKey, run, startedAt }: Attempt): boolean =>
+        idempotencyKey === failed.idempotencyKey &&
+        runName(run) === runName(failed.run) &&
+        startedAt > endedAt &&
+        startedAt < until;
+      if (ledger.attempts.some(isRetry)) yield `${site.path} was retried`;
+    }
+  },
+
   *"every caller gets an answer"({ ledger }) {
     for (const { id, name, answer } of ledger.messages) {
       if (answer === null || answer === "HandlerNotFoundError") yield `${name} ${id} got ${answer}`;

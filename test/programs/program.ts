@@ -13,6 +13,8 @@ export interface Work {
   readonly fails?: Failing;
   /** Three attempts instead of one. */
   readonly retries?: true;
+  /** Its own failures, not those of its compensation, are `NonRetryableError`s. */
+  readonly final?: true;
   readonly timeoutMs?: number;
   /** The effect takes place even if the attempt is aborted or its process dies. */
   readonly ignoresAbort?: true;

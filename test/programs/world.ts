@@ -4,6 +4,7 @@ import {
   defineQueue,
   type Interceptor,
   type Logger,
+  NonRetryableError,
   registerType,
   type StepContext,
   type StepOptions,
@@ -217,7 +218,8 @@ export class World {
     this.onCall();
     if (attempt.outcome === "aborted")
       throw abortSignal.reason ?? new Error("the process has died");
-    if (attempt.outcome === "failed") throw new Error(`${attempt.site.path} has failed`);
+    const Failure = attempt.site.work.final && !attempt.isUndo ? NonRetryableError : Error;
+    if (attempt.outcome === "failed") throw new Failure(`${attempt.site.path} has failed`);
     return attempt.endedAt;
   }
 
