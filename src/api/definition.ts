@@ -4,6 +4,7 @@
  * A definition exposes its types (input, output and messages), but not its function. The runtime gets that through `definitionDetails`.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
+import { encodeFailureHandler } from "../model/failure-handler.ts";
 import { FOREVER_MS } from "../model/limits.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
@@ -44,6 +45,11 @@ export interface WorkflowOptions<
    * can be found, signalled and cancelled. @defaultValue none
    */
   queue?: Queue | undefined;
+  /**
+   * A workflow that is started exactly once when a run ends as `failed`, `timedOut` or `terminated`.
+   * Register it too. @defaultValue none
+   */
+  onFailure?: FailureWorkflow | undefined;
   /** Default options for all steps. A step's own options take precedence. */
   stepDefaults?: StepOptions | undefined;
 }
@@ -72,6 +78,30 @@ export interface WorkflowDefinition<
 
 /** Any definition, whatever its types. */
 export type AnyWorkflow = WorkflowDefinition<never, unknown, Signals, Queries, Updates>;
+/** A workflow that can be the `onFailure` of another. */
+export type FailureWorkflow = WorkflowDefinition<RunFailure, unknown, Signals, Queries, Updates>;
+
+/** Input of an `onFailure` workflow: the run that has ended, and why. */
+export interface RunFailure {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  readonly workflowName: string;
+  readonly status: "failed" | "timedOut" | "terminated";
+  /** The error that the function threw. For a terminated run, `message` is the reason. */
+  readonly error: ErrorData;
+}
+
+/** An error as plain data. `matchesError` finds its `name` and those of its causes. */
+export interface ErrorData {
+  readonly name: string;
+  readonly message: string;
+  readonly code: string | null;
+  readonly stack: string | null;
+  readonly cause: ErrorData | null;
+  /** Those of an AggregateError or a SagaFailedError; otherwise empty. */
+  readonly errors: readonly ErrorData[];
+}
+
 type TypesOf<W> = W extends { readonly "~types"?: infer T } ? NonNullable<T> : never;
 /** Type of the input with which a run is started. */
 export type InputOf<W> = TypesOf<W> extends { input: (input: infer Input) => void } ? Input : never;
@@ -110,6 +140,8 @@ export interface DefinitionDetails {
   readonly stepDefaults: StepOptions | undefined;
   /** Queue in which its runs wait to start; null if it has none. */
   readonly queue: CheckedQueue | null;
+  /** Encoded by `encodeFailureHandler`. */
+  readonly onFailure?: Uint8Array | undefined;
   /** Probable mistakes, which are logged when the definition is registered. @defaultValue none */
   readonly warnings?: readonly string[];
 }
@@ -128,6 +160,7 @@ const KNOWN = [
   "retention",
   "stepDefaults",
   "queue",
+  "onFailure",
 ];
 
 /**
@@ -173,6 +206,7 @@ export function defineWorkflow<
     retentionMs: retentionOf(retention),
     stepDefaults: given.stepDefaults,
     queue: given.queue === undefined ? null : checkQueue(given.queue, "defineWorkflow.queue"),
+    onFailure: given.onFailure === undefined ? undefined : checkOnFailure(given.onFailure),
     warnings: seemsSwapped(fn)
       ? [`the function seems to expect its input first; ${ORDER_ADVICE}`]
       : [],
@@ -194,6 +228,25 @@ export function withWarnings<W extends object>(definition: W, warnings: readonly
   const details = definitions.get(definition);
   if (details !== undefined) definitions.set(definition, { ...details, warnings });
   return definition;
+}
+
+/** Returns the encoded handler. The state machine starts its runs, and can apply no schema. */
+function checkOnFailure(handler: FailureWorkflow): Uint8Array {
+  const details = definitionDetails(handler);
+  if (details === undefined || details.input !== undefined) {
+    throw new InvalidArgumentError({
+      field: "defineWorkflow.onFailure",
+      expected: "a workflow from defineWorkflow() that has no input schema",
+      found: details === undefined ? describeValue(handler) : "a graph, or one with a schema",
+    });
+  }
+  return encodeFailureHandler({
+    workflowName: handler.name,
+    workflowVersion: handler.version,
+    runTimeoutMs: details.runTimeoutMs,
+    retentionMs: details.retentionMs ?? 0,
+    queue: details.queue?.name ?? null,
+  });
 }
 
 function retentionOf(given: Duration | "forever" | undefined): number | null {

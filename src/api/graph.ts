@@ -1,7 +1,7 @@
 /** Graph workflows, in which each node returns the nodes that run next. This file has types only; graph/ runs them. */
 import type { Duration } from "../util/duration.ts";
 import type { StepContext, StepOptions } from "./context.ts";
-import type { WorkflowDefinition } from "./definition.ts";
+import type { FailureWorkflow, WorkflowDefinition } from "./definition.ts";
 import type { HistoryEvent, RunStatus } from "./description.ts";
 import type { NameIn, None } from "./messages.ts";
 import type { Queue } from "./queue.ts";
@@ -195,6 +195,8 @@ export interface GraphOptions<State, C> {
   retention?: Duration | "forever" | undefined;
   /** A queue from `defineQueue`. A run starts when the queue has capacity. @defaultValue none */
   queue?: Queue | undefined;
+  /** A workflow that is started when a run ends as `failed`, `timedOut` or `terminated`. @defaultValue none */
+  onFailure?: FailureWorkflow | undefined;
 }
 /** Names of the nodes that need no config. A join starts automatically, so it cannot get one. */
 type JoinIn<C> = {

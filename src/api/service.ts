@@ -46,6 +46,8 @@ export interface StartRequest {
   readonly memo?: Uint8Array | undefined;
   /** Encoded by `encodeMetadata`. */
   readonly metadata?: Uint8Array | undefined;
+  /** Encoded by `encodeFailureHandler`. */
+  readonly onFailure?: Uint8Array | undefined;
   readonly retentionMs?: number | undefined;
   /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: SignalRequest | undefined;

@@ -152,7 +152,7 @@ export function startOptions(options: StartInput | undefined, input: unknown): S
 
 /** A definition from which a run can be started. */
 export interface StartableWorkflow
-  extends Pick<DefinitionDetails, "input" | "runTimeoutMs" | "retentionMs"> {
+  extends Pick<DefinitionDetails, "input" | "runTimeoutMs" | "retentionMs" | "onFailure"> {
   readonly name: string;
   readonly version: number;
   /** Queue in which its runs wait to start; null if it has none. */
@@ -322,6 +322,7 @@ function requestOf(
     attributes,
     memo,
     metadata: choices.metadata,
+    onFailure: workflow.onFailure,
     searchable: searchable.length === 0 ? undefined : searchable,
     debounceMs: timing.debounce?.debounceMs,
     debounceMaxMs: timing.debounce?.debounceMaxMs,

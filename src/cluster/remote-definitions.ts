@@ -6,12 +6,14 @@
 import type { CallBounds } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
 import {
+  UpgradeInProgressError,
   ValidationError,
   type ValidationIssue,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
 import type { Failure } from "../model/command.ts";
+import { COMMAND_LEVEL, PAYLOAD_LEVEL } from "../model/command-levels.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
 import { type MessageCodec, messageCodec } from "../model/message-codec.ts";
@@ -22,6 +24,7 @@ import {
   choice,
   decodeWith,
   name,
+  someBytes,
   someUint64,
   text,
   uint32,
@@ -48,6 +51,7 @@ export interface PreparedStart {
   readonly retentionMs: number | null;
   /** Queue of the workflow's runs; null if it has none. */
   readonly queue: string | null;
+  readonly onFailure?: Uint8Array | undefined;
   /** Time left until the call's deadline, in ms. */
   readonly leftMs: number;
 }
@@ -98,7 +102,7 @@ export class RemoteRegistry implements RemoteDefinitions {
   ): Promise<PreparedStart> {
     const { transport, scheduler } = this.#options;
     const deadline = scheduler.now() + timeoutMs;
-    const payload = PREPARE_CODEC.encode({ ...workflow, input });
+    const payload = PREPARE_CODEC.encode({ ...workflow, input, commandLevel: COMMAND_LEVEL });
     let failure: unknown = new WorkflowNotRegisteredError(workflow);
     const candidates = this.#others().filter((nodeId) =>
       versionsAt(nodeId, workflow.name, this.#options.group).includes(workflow.version),
@@ -169,12 +173,17 @@ async function handlePrepare(
   encoded: Uint8Array,
   { registry, payloadBytesMax: limitBytes }: { registry: Registry; payloadBytesMax: number },
 ): Promise<Uint8Array> {
-  const { name, version, input } = PREPARE_CODEC.decode(encoded);
+  const { name, version, input, commandLevel } = PREPARE_CODEC.decode(encoded);
   const registered = registry.get(name, version);
   if (registered === undefined) return encodePrepareAnswer({ type: "notRegistered" });
-  const { runTimeoutMs, retentionMs, queue } = registered;
+  const { runTimeoutMs, retentionMs, queue, onFailure } = registered;
   let answer: PrepareAnswer;
   try {
+    // An older caller would start the run without its handler.
+    if (onFailure !== undefined && commandLevel < PAYLOAD_LEVEL) {
+      const levels = { commandLevel: PAYLOAD_LEVEL, knownLevel: PAYLOAD_LEVEL - 1 };
+      throw new UpgradeInProgressError({ call: `start of ${JSON.stringify(name)}`, ...levels });
+    }
     const field = "input";
     const value = await withValidated(
       { schema: registered.input, field },
@@ -182,7 +191,7 @@ async function handlePrepare(
       (valid) => valid,
     );
     const output = encodePayload(value, { field, limitBytes });
-    const rest = { runTimeoutMs, retentionMs, queue: queue?.name ?? null };
+    const rest = { runTimeoutMs, retentionMs, queue: queue?.name ?? null, onFailure };
     answer = { type: "prepared", input: output, ...rest };
   } catch (error) {
     // The caller gets the same error as on a node that has the definition.
@@ -202,6 +211,8 @@ export interface PrepareRequest {
   readonly version: number;
   /** An encoded payload. */
   readonly input: Uint8Array;
+  /** The caller's level; 0 below level 4. */
+  readonly commandLevel: number;
 }
 
 /** Outcome of a prepare request. */
@@ -216,6 +227,7 @@ export type PrepareAnswer =
       readonly retentionMs: number | null;
       /** Queue of the workflow's runs; null if it has none. */
       readonly queue: string | null;
+      readonly onFailure?: Uint8Array | undefined;
     }
   | { readonly type: "notRegistered" }
   | { readonly type: "invalid"; readonly issues: readonly ValidationIssue[] }
@@ -238,7 +250,7 @@ const OUTCOMES: readonly PrepareAnswer["type"][] = [
 export const PREPARE_CODEC: MessageCodec<PrepareRequest> = messageCodec(
   "PrepareRequest",
   raftwork.PrepareRequest,
-  { name, version: uint32, input: bytes },
+  { name, version: uint32, input: bytes, commandLevel: uint32 },
 );
 
 /** Encodes the answer to a prepare request. */
@@ -249,8 +261,9 @@ export function encodePrepareAnswer(answer: PrepareAnswer): Uint8Array {
     return raftwork.PrepareAnswer.encode({ outcome, failure }).finish();
   }
   const { type: _, ...rest } = answer;
+  const onFailure = answer.type === "prepared" ? (answer.onFailure ?? null) : null;
   const issues = "issues" in answer ? issueRecords(answer.issues) : [];
-  return raftwork.PrepareAnswer.encode({ outcome, ...rest, issues }).finish();
+  return raftwork.PrepareAnswer.encode({ outcome, ...rest, issues, onFailure }).finish();
 }
 
 /** Returns the first issues and a count of the rest: an input of a million items may have as many issues. */
@@ -282,6 +295,7 @@ export function decodePrepareAnswer(encoded: Uint8Array): PrepareAnswer {
         runTimeoutMs: uint64(wire.runTimeoutMs, "PrepareAnswer.runTimeoutMs"),
         retentionMs: someUint64(wire.retentionMs, "PrepareAnswer.retentionMs"),
         queue: text(wire.queue, "PrepareAnswer.queue") || null,
+        onFailure: someBytes(wire.onFailure, "PrepareAnswer.onFailure") ?? undefined,
       };
     case "invalid":
       return {

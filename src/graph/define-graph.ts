@@ -48,8 +48,8 @@ type AnyGraphInput = GraphInput<unknown, Record<string, unknown>>;
  */
 export function defineGraph<State, C>(options: GraphOptions<State, C>): GraphDefinition<State, C> {
   const plan = planOf(options);
-  const { name, version, runTimeout, retention, queue } = options;
-  const rest = { name, version, runTimeout, retention, queue };
+  const { name, version, runTimeout, retention, queue, onFailure } = options;
+  const rest = { name, version, runTimeout, retention, queue, onFailure };
   return graphWorkflow(rest, plan) as GraphDefinition<State, C>;
 }
 

@@ -70,6 +70,7 @@ const GRAPH_KEYS = [
   "runTimeout",
   "retention",
   "queue",
+  "onFailure",
 ];
 const NODE_FUNCTIONS = ["execute", "flow", "canStart", "onFailure", "compensate"] as const;
 const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "run", "name", "concurrency"]);

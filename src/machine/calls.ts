@@ -5,17 +5,14 @@
 import type {
   CallCommand,
   Cancel,
-  Deliver,
   MessageCall,
   PromiseSettled,
   TerminateCall,
 } from "../model/command.ts";
 import { historyLimitStatus } from "../model/limits.ts";
-import { decodeOutbox, outboxKey } from "../model/run-links.ts";
-import { readValue } from "../model/state-rows.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
-import { APPLIED, type BatchChanges } from "./batch-changes.ts";
+import { type BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
 import { isSettledPromise, keepSettled } from "./operations.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
@@ -28,7 +25,7 @@ import {
   requestResult,
 } from "./requests.ts";
 import { endRun } from "./run-end.ts";
-import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
+import { activeStart, appendEvent, type Entry, putRunRecord } from "./run-events.ts";
 import { findRun, targetRunNumber } from "./run-view.ts";
 
 /** Applies a call, or returns the first outcome of a repeated request. */
@@ -145,20 +142,6 @@ function terminate(
 ): CallOutcome {
   endRun(run, entry, "terminated", changes);
   return "done";
-}
-
-// Applies Deliver: executes the calls that ended runs left in the outbox and removes their rows. A missing row is already done.
-
-/** Executes these rows of the outbox. */
-export function applyDeliver({ rows }: Deliver, changes: BatchChanges): CommandResult {
-  for (const row of rows) {
-    const key = outboxKey(row, row.key);
-    const call = readValue(changes, key, decodeOutbox);
-    if (call === undefined) continue;
-    changes.removeReadable(key);
-    applyCall(entryOf(call, changes.machineTime), changes);
-  }
-  return APPLIED;
 }
 
 /** Returns the active fork whose promise is settled by a link of an ended run; undefined if there is none. */

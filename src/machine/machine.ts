@@ -57,10 +57,11 @@ import {
   NO_SUCH_RUN,
   REPEATED,
 } from "./batch-changes.ts";
-import { applyCall, applyDeliver } from "./calls.ts";
+import { applyCall } from "./calls.ts";
 import type { ActiveRun, CommandResult, OperationState } from "./effects.ts";
 import { applyFork } from "./forks.ts";
 import { applyMemberChange, readMembers, readPublished } from "./members.ts";
+import { applyDeliver } from "./outbox.ts";
 import { applyToRun, isOwn } from "./own-commands.ts";
 import type { Queues } from "./queues.ts";
 import { applyAdmit, applyQueueSet } from "./queues.ts";

@@ -11,6 +11,7 @@ import { InvariantError, invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, notifyParent } from "./children.ts";
+import { enqueueFailureHandler } from "./failure-handlers.ts";
 import {
   activeStart,
   type Entry,
@@ -37,6 +38,7 @@ export function endRun(
   const event = recordEvent(run, entry, changes);
   run.pauseSeq = null;
   leaveChildren(run, status, changes);
+  if (run.is("hasFailureHandler")) enqueueFailureHandler(run, { ...entry, status }, changes);
   let startedSteps: string[] | undefined;
   for (const operation of run.pendingOperations()) {
     removeRows(run, operation, changes);

@@ -21,6 +21,7 @@ import {
   encodeHead,
   isOpenFailure,
   type RequestRecord,
+  RUN_FLAGS,
   type WorkflowHead,
 } from "../model/run-record.ts";
 import {
@@ -143,7 +144,7 @@ export function startRun(
     lastSeq: -1,
     historyBytes: 0,
     cancelRequested: false,
-    flags: 0,
+    flags: entry.command.onFailure === undefined ? 0 : RUN_FLAGS.hasFailureHandler,
     // A queued run need not be loaded until it is admitted.
     parkedThrough: place === undefined ? null : 0,
   });

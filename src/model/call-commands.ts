@@ -13,6 +13,7 @@ import {
   refFromWire,
   tableForm,
 } from "./command-form.ts";
+import { decodeFailureHandler } from "./failure-handler.ts";
 import { type MessageCodec, messageCodec, optional } from "./message-codec.ts";
 import { type QueueEntry, queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import type { SeqRange } from "./run-commands.ts";
@@ -86,6 +87,8 @@ export interface RunStart extends RunRef {
   readonly trace?: string | undefined;
   /** Encoded by `encodeMetadata`. Needs level 4. */
   readonly metadata?: Uint8Array | undefined;
+  /** Encoded by `encodeFailureHandler`. Needs level 4. */
+  readonly onFailure?: Uint8Array | undefined;
 }
 
 /** The run that another one was forked from. */
@@ -314,6 +317,7 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     debounceKey: command.debounceKey ?? null,
     trace: command.trace ?? null,
     metadata: command.metadata ?? null,
+    onFailure: command.onFailure ?? null,
   };
 }
 
@@ -349,6 +353,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     attributes === null ? null : { attributes },
     memo === null ? null : { memo },
     metadata === null ? null : { metadata },
+    wire.onFailure?.length ? onFailureFromWire(wire.onFailure) : null,
     retentionMs === null ? null : { retentionMs },
     historyEventsMax === null ? null : { historyEventsMax },
     historyBytesMax === null ? null : { historyBytesMax },
@@ -365,6 +370,13 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     wire.debounceKey ? { debounceKey: name(wire.debounceKey, "RunStart.debounceKey") } : null,
     wire.trace ? { trace: text(wire.trace, "RunStart.trace") } : null,
   );
+}
+
+/** Checks the handler here, because apply cannot refuse it when the run ends. */
+function onFailureFromWire(wire: Uint8Array): Pick<RunStart, "onFailure"> {
+  const onFailure = bytes(wire, "RunStart.onFailure");
+  decodeFailureHandler(onFailure);
+  return { onFailure };
 }
 
 function originToWire({

@@ -32,7 +32,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 /** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
   // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace,
-  // metadata.
+  // metadata, on_failure.
   [
     1,
     new Map([
@@ -48,6 +48,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [26, 3],
       [27, 3],
       [28, 4],
+      [29, 4],
     ]),
   ],
   // TimerFired: settles.
@@ -166,10 +167,13 @@ export const KNOWN_AT_LEVEL = 4;
 /** Key of the metadata in its payload, and in the specification of a schedule. */
 export const METADATA_KEY = "raftwork:metadata";
 
+/** Key of the handler in `RunStart.onFailure`. */
+export const ON_FAILURE_KEY = "raftwork:onFailure";
+
 /** Level of the payloads that {@link levelOfPayloads} finds. */
 export const PAYLOAD_LEVEL = 4;
 
-const PAYLOAD_MARKS = [`"${METADATA_KEY}":`, `"${TYPE_KEY}":`];
+const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${key}":`);
 
 /**
  * Returns the level that the payloads in these bytes need, however deeply they are nested. Payloads

@@ -2,7 +2,12 @@
  * Retry policies: how often and when a failed step is retried. The decision is made once and recorded as a command; it is never
  * recomputed.
  */
-import { InvalidArgumentError, NonRetryableError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
+import {
+  InvalidArgumentError,
+  NonRetryableError,
+  RaftworkError,
+  type RaftworkErrorOptions,
+} from "../errors/index.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { Random } from "../util/random.ts";
 import { errorOf, failureOf, isInstance, matchesError } from "./failure.ts";

@@ -96,7 +96,7 @@ export interface ChildAdopt extends RunRef {
 }
 
 /** A call that an ended run makes to another run. */
-export type OutboxCall = Cancel | TerminateCall;
+export type OutboxCall = Cancel | TerminateCall | RunStart;
 
 /** Identifies a row of the outbox: a pending call from an ended run to another run. */
 export interface OutboxRow extends RunName {
@@ -286,7 +286,10 @@ export function decodeOutbox(encoded: Uint8Array): OutboxCall {
     const wire = raftwork.Command.decode(bytes(call, "OutboxRecord.call"));
     const done = CALL_FORMS.Cancel.pick(wire) ?? CALL_FORMS.Terminate.pick(wire);
     if (done !== null && "requestId" in done) return done;
-    return malformed("OutboxRecord.call", "a Cancel or a Terminate", "another command");
+    const start = CALL_FORMS.RunStart.pick(wire);
+    return (
+      start ?? malformed("OutboxRecord.call", "a Cancel, a Terminate or a start", "another command")
+    );
   });
 }
 

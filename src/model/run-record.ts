@@ -558,6 +558,8 @@ export const RUN_FLAGS = {
   changedParent: 128,
   /** It was forked with open children. Each is a pending operation without a `child` until it is adopted. */
   adoptsChildren: 256,
+  /** Its start has `onFailure`. */
+  hasFailureHandler: 512,
 } as const;
 
 /** The name of a flag. */

@@ -505,10 +505,10 @@ async function prepareRemotely(
   const made = await at.prepare(workflow, encoded, bounds).catch((error: unknown) => {
     throw abortSignal?.aborted === true ? reasonOf(abortSignal) : error;
   });
-  const { runTimeoutMs, retentionMs, leftMs } = made;
+  const { runTimeoutMs, retentionMs, onFailure, leftMs } = made;
   const queue = made.queue === null ? null : { name: made.queue };
   return {
-    workflow: { ...workflow, runTimeoutMs, retentionMs, queue, input: undefined },
+    workflow: { ...workflow, runTimeoutMs, retentionMs, queue, onFailure, input: undefined },
     input: decodeLeniently(made.input, field),
     bounds: { ...bounds, timeoutMs: leftMs },
   };

@@ -248,3 +248,16 @@ test("more workflows than can be published are refused with an error that names 
   expect(refused).toBeInstanceOf(InvalidArgumentError);
   expect(String(refused)).toContain(`${PUBLISHED_BYTES_MAX} bytes`);
 });
+
+test("a start at a node without the definition has its onFailure", async () => {
+  const alert = defineWorkflow({ name: "alert", version: 1 }, async (_ctx, _run: unknown) => {});
+  const guarded = defineWorkflow({ name: "guarded", version: 1, onFailure: alert }, async (ctx) =>
+    ctx.sleep("1d"),
+  );
+  const at = await open(1, { n1: [guarded, alert] });
+  await at.converge();
+  const run = await at.wait(at.node("n2").startWorkflow("guarded"));
+  await at.wait(run.terminate());
+  await at.converge();
+  expect(await at.wait(at.node("n2").countRuns({ workflowName: "alert" }))).toBe(1);
+});

@@ -53,6 +53,7 @@ const WORDS: Readonly<Record<string, string>> = {
   MetadataInput: "[strings by name](metadata.md)",
   '"any" | "leader" | "others" | { readonly label: string }':
     '[`"any"`, `"leader"`, `"others"`, `{ label }`](steps.md#where-it-runs)',
+  FailureWorkflow: "[workflow](runs.md#when-a-run-fails)",
   Queue: "[queue](queues.md)",
   "Queue | readonly Queue[]": "[queues](queues.md#steps)",
   "string | (abstract new (...args: never[]) => Error)": "classes and names",

@@ -250,6 +250,14 @@ test("32: a wallet loses no top-up, and refuses an overdraft and a string", asyn
   ]);
 });
 
+test("33: the stock of each failed order is released", async () => {
+  expect((await example("33-on-failure.ts")).trim().split("\n").toSorted()).toEqual([
+    "released declined (failed): the card was declined",
+    "released fraud (terminated): stolen card",
+    "released unpaid (timedOut): exceeded its runTimeout",
+  ]);
+});
+
 test("25: a replay names the runs that changed code would break, and its lines", async () => {
   expect((await example("25-replay.ts")).trim().split(/\n */)).toEqual([
     "5 runs in flight: 3 the same, 1 would go another way from here, 1 would be blocked",

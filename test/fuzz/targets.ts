@@ -398,7 +398,11 @@ export const MESSAGE_TARGETS: readonly Target[] = [
     encode: ({ index }) => messages.encodeForwarded({ type: "applied", index }),
     decode: messages.decodeForwarded,
   }),
-  target("prepare", fc.record({ name, version: fc.nat(), input: bytes }), prepare.PREPARE_CODEC),
+  target(
+    "prepare",
+    fc.record({ name, version: fc.nat(), input: bytes, commandLevel: fc.nat() }),
+    prepare.PREPARE_CODEC,
+  ),
   target(
     "answer to a prepare",
     fc.oneof(

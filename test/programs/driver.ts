@@ -7,7 +7,12 @@ import {
 } from "../../src/index.ts";
 import { replayHistory, TestCluster, TestRuntime } from "../../src/testing/index.ts";
 import { unreachable } from "../../src/util/assert.ts";
-import { type GraphState, HISTORY_EVENTS_MAX, Interpreter } from "./interpreter.ts";
+import {
+  FAILURE_HANDLER,
+  type GraphState,
+  HISTORY_EVENTS_MAX,
+  Interpreter,
+} from "./interpreter.ts";
 import { type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
 import { NEIGHBOUR, Neighbours } from "./neighbours.ts";
 import { type Action, flatten, type Program } from "./program.ts";
@@ -124,7 +129,8 @@ class Driver {
     }
     await this.#restarted;
     await this.#end();
-    await this.#collect();
+    await this.#collect(program.onFailure === true);
+    this.#checkReports(program);
     await this.#neighbours.check(this.#runtime);
     const probed = await this.#runtime.startWorkflow(probe);
     await probed.waitForCompletion({ timeout: END_TIMEOUT }).catch((error: unknown) => {
@@ -275,10 +281,12 @@ class Driver {
   }
 
   /** Waits for the children and the attempts that have outlived the root, and puts all runs into the ledger. */
-  async #collect(): Promise<void> {
+  async #collect(hasHandlers: boolean): Promise<void> {
     const runtime = this.#runtime;
     const ledger = this.#ledger;
     for (;;) {
+      // A handler starts a moment after the end of its run.
+      if (hasHandlers) await runtime.sleep("1s");
       const [open] = (await runtime.listRuns({ status: "running" })).runs;
       if (open !== undefined) await this.#endOf(runtime.getRun(open.workflowId));
       else if (ledger.attempts.some(({ outcome }) => outcome === "running"))
@@ -286,8 +294,8 @@ class Driver {
       else break;
     }
     const { runs } = await runtime.listRuns({}, { limit: 1000 });
-    for (const { workflowId, runNumber } of runs.toReversed()) {
-      if (workflowId.includes(NEIGHBOUR)) continue;
+    for (const { workflowId, runNumber, workflowName } of runs.toReversed()) {
+      if (workflowId.includes(NEIGHBOUR) || workflowName === FAILURE_HANDLER) continue;
       const run = runtime.getRun(workflowId, { runNumber });
       const history: HistoryEvent[] = [];
       for await (const event of run.history()) history.push(event);
@@ -296,6 +304,17 @@ class Driver {
       if (ended.status !== "completed" || !/graph/.test(ended.workflowName)) continue;
       this.#noteState(ended, (await run.waitForCompletion()) as GraphState);
     }
+  }
+
+  #checkReports({ onFailure }: Program): void {
+    const { runs, reported } = this.#ledger;
+    const due = runs
+      .filter(({ workflowName }) => onFailure && /^(workflow|child|graph)\d/.test(workflowName))
+      .filter(({ status }) => ["failed", "timedOut", "terminated"].includes(status))
+      .map((run) => `${runName(run)} ${run.status}`);
+    const [expected, seen] = [due, [...reported.values()]].map((ends) => ends.toSorted().join());
+    if (seen !== expected)
+      this.#ledger.violated("each failure is handled once", `${seen} instead of ${expected}`);
   }
 
   /** The final state of a graph says which effects it relies on. */

@@ -242,7 +242,8 @@ class Programs extends fc.Arbitrary<Program> {
     const deployed = isDeployed ? withDeployment(program, random) : program;
     const whole = throughJson(withExclusiveHandlers(deployed, random));
     markFinalErrors(whole, random);
-    return new fc.Value(whole, undefined);
+    const hasHandler = random.nextInt(1, 100) <= 25;
+    return new fc.Value(hasHandler ? { ...whole, onFailure: true } : whole, undefined);
   }
 
   canShrinkWithoutContext(_value: unknown): _value is Program {

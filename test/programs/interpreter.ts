@@ -3,8 +3,10 @@ import {
   type AnyWorkflow,
   defineGraph,
   defineWorkflow,
+  type FailureWorkflow,
   type GraphNodeContext,
   type GraphRegistry,
+  type RunFailure,
   type Saga,
   SagaFailedError,
   type StepContext,
@@ -13,7 +15,14 @@ import {
 } from "../../src/index.ts";
 import { unreachable } from "../../src/util/assert.ts";
 import { Account, OPENING_BALANCE, WITHDRAWAL } from "./account.ts";
-import { type ChildNotes, emptyNotes, type RunNotes, type RunRef, type Site } from "./ledger.ts";
+import {
+  type ChildNotes,
+  emptyNotes,
+  type RunNotes,
+  type RunRef,
+  runName,
+  type Site,
+} from "./ledger.ts";
 import {
   type Block,
   type BlockOf,
@@ -29,6 +38,9 @@ import { ONE_SLOT, type Receipt, stepOptionsOf, type World } from "./world.ts";
 
 /** The history limit of a program with a long graph. A graph continues as new at half of it. */
 export const HISTORY_EVENTS_MAX = 300;
+
+/** Name of the `onFailure` workflow. */
+export const FAILURE_HANDLER = "failure handler";
 
 /** The signals that a poll waits for. */
 export const VOTES: readonly string[] = ["yes", "no"];
@@ -74,11 +86,13 @@ export class Interpreter {
   readonly #definitions = new Map<Part, AnyWorkflow>();
 
   readonly #isNewCode: boolean;
+  readonly #onFailure: FailureWorkflow | undefined;
 
   constructor(program: Program, world: World, code: "old" | "new") {
     this.#world = world;
     this.#isNewCode = code === "new";
     this.#nameOf = namesOf(program);
+    this.#onFailure = program.onFailure && this.#defineFailureHandler();
     for (const part of flatten(program) as (Block | Workflow)[]) {
       if (part.type === "workflow") this.#definitions.set(part, this.#defineRoot(part));
       if (part.type === "child") this.#definitions.set(part, this.#defineChild(part));
@@ -87,7 +101,7 @@ export class Interpreter {
   }
 
   get workflows(): AnyWorkflow[] {
-    return [...this.#definitions.values()];
+    return [...this.#definitions.values(), ...(this.#onFailure ? [this.#onFailure] : [])];
   }
 
   /** The definition and the input with which a workflow, a child or a graph is started. */
@@ -103,8 +117,25 @@ export class Interpreter {
 
   // ---- workflows
 
+  #defineFailureHandler(): FailureWorkflow {
+    const { ledger, tenant } = this.#world;
+    const options = { name: FAILURE_HANDLER, version: 1, queue: ONE_SLOT };
+    return defineWorkflow(options, async (ctx, failure: RunFailure) => {
+      await ctx.step("report", ({ idempotencyKey, metadata }) => {
+        if (metadata["tenant"] !== tenant)
+          ledger.violated("a step sees its tenant", ctx.workflowId);
+        ledger.reported.set(idempotencyKey, `${runName(failure)} ${failure.status}`);
+      });
+    });
+  }
+
   #defineRoot(root: Workflow): AnyWorkflow {
-    const options = { name: this.#nameOf(root), version: 1, queue: root.queued && ONE_SLOT };
+    const options = {
+      name: this.#nameOf(root),
+      version: 1,
+      queue: root.queued && ONE_SLOT,
+      onFailure: this.#onFailure,
+    };
     return defineWorkflow<Carried, number>(options, async (ctx, carried) => {
       const account = await Account.open(ctx, carried, this.#world.ledger);
       const inbox = { isListening: false, handled: new Set<number>() };
@@ -172,7 +203,7 @@ export class Interpreter {
   #defineChild(child: BlockOf<"child">): AnyWorkflow {
     const hasVariable = flatten(child).some(({ type }) => type === "assign");
     return defineWorkflow(
-      { name: this.#nameOf(child), version: 1 },
+      { name: this.#nameOf(child), version: 1, onFailure: this.#onFailure },
       async (ctx, carried: Carried) => {
         const account = hasVariable ? await Account.open(ctx, carried, this.#world.ledger) : null;
         await this.#sequence(child.body, { ...this.#frameOf(ctx), account });
@@ -451,6 +482,7 @@ export class Interpreter {
       name: this.#nameOf(graph),
       version: 1,
       concurrency: graph.concurrency,
+      onFailure: this.#onFailure,
       reducers: { order: (all, more) => [all, more].flat() },
       nodes: { ...Object.fromEntries(nodes), filler },
     });

@@ -88,6 +88,8 @@ export class Ledger {
   /** By idempotency key. */
   readonly effects = new Map<string, Effect>();
   readonly messages: Message[] = [];
+  /** The ends that the `onFailure` workflow has reported, by idempotency key. */
+  readonly reported = new Map<string, string>();
   /** Steps that a warning has named as of unknown outcome. */
   readonly warned: (RunRef & { readonly operation: string })[] = [];
   /** Compensations that the log has named as failed. */

@@ -134,6 +134,8 @@ export interface Program {
   readonly startDelayMs?: number;
   readonly runTimeoutMs?: number;
   readonly replaysAlways?: true;
+  /** Every workflow and defined graph has a handler for its failures. */
+  readonly onFailure?: true;
   /** The root is started for a tenant, which interceptors carry into every attempt. */
   readonly hasTenant?: true;
   /** Steps and graph nodes return their receipts as instances of a registered class. */

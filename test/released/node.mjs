@@ -178,7 +178,38 @@ void opened.then((runtime) =>
   runtime.registerCommandHandler?.("sender", (_params, step) => step.senderNodeId),
 );
 
+/** Workflows that only the current build can define. */
+async function entities() {
+  const [{ update }, { z }] = await Promise.all([import(entry.href), import("zod")]);
+  const alert = defineWorkflow({ name: "alert", version: 1 }, async (ctx, failure) =>
+    ctx.step("alert", effect(failure, failure.status)),
+  );
+  const guarded = defineWorkflow({ name: "guarded", version: 1, onFailure: alert }, async (ctx) =>
+    ctx.waitForSignal("never"),
+  );
+  const guardian = defineWorkflow({ name: "guardian", version: 1 }, async (ctx) => {
+    await ctx.startChild(guarded, undefined, { workflowId: "ward" });
+  });
+  const updates = { book: update(z.number()) };
+  const wallet = defineWorkflow({ name: "wallet", version: 1, updates }, async (ctx) => {
+    let balance = 0;
+    ctx.onUpdate("book", {
+      exclusive: true,
+      validate: (cents) => {
+        if (balance + cents < 0) throw new RangeError("not covered");
+      },
+      handle: async (scoped, cents) => (balance += await scoped.step("book", () => cents)),
+    });
+    await ctx.waitForSignal("close");
+  });
+  return [alert, guarded, guardian, wallet];
+}
+
 const CALLS = {
+  registerEntities: async (runtime) => {
+    for (const definition of await entities()) runtime.registerWorkflow(definition);
+  },
+  count: (runtime, filter) => runtime.countRuns(filter),
   broadcast: (runtime) => runtime.broadcastCommand({ command: "sender", timeout: "5m" }),
   info: (runtime) => runtime.cluster.info(),
   start: async (runtime, name, workflowId, input) => {

@@ -1,7 +1,26 @@
 /** Goal: a NonRetryableError ends a step's attempts, and each failed run starts its handler once. Method: one node and three, in every mode. */
-import { defineGraph, defineWorkflow, NonRetryableError, type StepFailedError } from "raftwork";
-import { describe, expect } from "vitest";
-import { CALL_MODES, errorOf, openIn, scenario, scenariosAreWhole, withPostgres } from "./modes.ts";
+import {
+  type ContextOf,
+  defineGraph,
+  defineQueue,
+  defineWorkflow,
+  matchesError,
+  NonRetryableError,
+  type RunFailure,
+  type StepFailedError,
+} from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import {
+  CALL_MODES,
+  errorOf,
+  openIn,
+  type ScenarioRuntime,
+  scenario,
+  scenariosAreWhole,
+  withPostgres,
+} from "./modes.ts";
 
 class Declined extends NonRetryableError {}
 
@@ -23,6 +42,50 @@ const charge = defineWorkflow({ name: "charge", version: 1 }, async (ctx, kind: 
   );
 });
 
+const report = defineWorkflow({ name: "report", version: 1 }, async (ctx, failure: RunFailure) =>
+  ctx.step("report", ({ metadata }) => ({ ...failure, tenant: metadata["tenant"] })),
+);
+
+const options = { version: 1, onFailure: report };
+
+/** Ends in the way that its input names; otherwise it waits. */
+const order = defineWorkflow(
+  { name: "order", ...options },
+  async (ctx, way: string): Promise<unknown> => {
+    if (way === "completes") return way;
+    if (way === "continues") return ctx.continueAsNew("throws");
+    if (way === "throws") await ctx.step("pay", () => Promise.reject(new Declined("no credit")));
+    if (way === "overflows") for (;;) await ctx.step("spin", () => {});
+    return ctx.waitForSignal("never");
+  },
+);
+
+/** Has no handler of its own. */
+const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
+  await ctx.startChild(order, "waits", { workflowId: "child" });
+});
+
+const failingGraph = defineGraph<object, { call: undefined }>({
+  name: "failing graph",
+  ...options,
+  start: "call",
+  nodes: { call: () => Promise.reject(new NonRetryableError("invalid")) },
+});
+
+/** Returns the results of all runs of `report`, once nothing is left to do. */
+async function reportsIn(runtime: ScenarioRuntime): Promise<(RunFailure & { tenant?: unknown })[]> {
+  await runtime.sleep("20s");
+  const { runs } = await runtime.listRuns({ workflowName: "report" });
+  const ends = runs.map(({ workflowId }) => runtime.getRun(report, workflowId).waitForCompletion());
+  return (await Promise.all(ends)).toSorted((one, other) =>
+    lineOf(one).localeCompare(lineOf(other)),
+  );
+}
+
+function lineOf({ workflowId, runNumber, status, error }: RunFailure): string {
+  return `${workflowId} ${runNumber} ${status} ${error.code}`;
+}
+
 describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
   scenario(mode, "a NonRetryableError ends the attempts of a step and of a node", async () => {
     const graph = defineGraph<object, { call: undefined }>({
@@ -43,6 +106,132 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     const failed = await errorOf(runtime.runWorkflow(graph, { initialState: {} }));
     expect(failed.message).toContain("invalid");
   });
+
+  scenario(mode, "each way of failing starts one handler, and no other end does", async () => {
+    const workflows = [order, report, parent, failingGraph];
+    await using runtime = await openIn(mode, workflows, { historyEventsMax: 12 });
+    const metadata = { tenant: "acme" };
+    const start = (workflowId: string, more = {}) =>
+      runtime.startWorkflow(order, workflowId, { workflowId, metadata, ...more });
+    for (const way of ["completes", "continues", "overflows", "replaced"]) await start(way);
+    await start("replaced", { ifRunning: "terminateExisting" });
+    await start("expires", { runTimeout: "1s" });
+    await (await start("cancelled")).cancel();
+    await (await start("delayed", { startDelay: "1h" })).terminate();
+    await (await start("terminated")).terminate({ reason: "fraud" });
+    const thrower = await start("throws");
+    await errorOf(thrower.waitForCompletion());
+    await thrower.fork();
+    await runtime.startWorkflow(parent, undefined, { metadata });
+    await runtime.startWorkflow(
+      failingGraph,
+      { initialState: {} },
+      { workflowId: "graph", metadata },
+    );
+    await runtime.restart();
+    const reports = await reportsIn(runtime);
+    expect(reports.map(lineOf)).toEqual([
+      "child 1 terminated ERR_WORKFLOW_TERMINATED",
+      "continues 2 failed ERR_STEP_FAILED",
+      "delayed 1 terminated ERR_WORKFLOW_TERMINATED",
+      "expires 1 timedOut ERR_WORKFLOW_TIMED_OUT",
+      "graph 1 failed ERR_STEP_FAILED",
+      "overflows 1 failed ERR_HISTORY_LIMIT",
+      "replaced 1 terminated ERR_WORKFLOW_TERMINATED",
+      "terminated 1 terminated ERR_WORKFLOW_TERMINATED",
+      "throws 1 failed ERR_STEP_FAILED",
+      "throws 2 failed ERR_STEP_FAILED",
+    ]);
+    expect(new Set(reports.map(({ tenant }) => tenant))).toEqual(new Set(["acme"]));
+    expect(reports.at(-3)).toMatchObject({ workflowName: "order", error: { message: "fraud" } });
+    expect(reports.at(-1)?.error.cause).toMatchObject({ name: "Declined", message: "no credit" });
+    expect(matchesError(reports.at(-1)?.error, Declined)).toBe(true);
+  });
 });
 
 scenariosAreWhole();
+
+test("a handler starts no handler, also after it has continued or been forked", async () => {
+  const broken = defineWorkflow(
+    { name: "broken", ...options },
+    async (ctx, failure: RunFailure) => {
+      if (ctx.runNumber === 1) await ctx.continueAsNew(failure);
+      throw new Error("broken");
+    },
+  );
+  const first = defineWorkflow({ name: "first", version: 1, onFailure: broken }, async (ctx) =>
+    ctx.sleep("1d"),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [first, broken, report] });
+  const run = await runtime.startWorkflow(first, undefined, { workflowId: "a" });
+  await run.terminate();
+  await runtime.sleep("1s");
+  const { runs } = await runtime.listRuns({ workflowId: { prefix: "on-failure:a:" } });
+  await runtime.getRun(runs[0]?.workflowId ?? "").fork();
+  expect(await reportsIn(runtime)).toEqual([]);
+  expect(await runtime.countRuns({ workflowName: "broken", status: "failed" })).toBe(2);
+});
+
+test("a handler waits for its definition and in its queue, and has its own timeout", async () => {
+  const queue = defineQueue({ name: "alerts", concurrency: 1 });
+  const slow = defineWorkflow(
+    { name: "slow", version: 1, queue, runTimeout: "1m" },
+    async (ctx, _failure: RunFailure) => ctx.sleep("1d"),
+  );
+  const first = defineWorkflow({ name: "first", version: 1, onFailure: slow }, async (ctx) =>
+    ctx.sleep("1d"),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [first] });
+  for (const id of ["a", "b".repeat(256)])
+    await (await runtime.startWorkflow(first, undefined, { workflowId: id })).terminate();
+  await runtime.sleep("1s");
+  expect(await runtime.countNeedsLook()).toMatchObject({ definition: 2 });
+  await runtime.restart({ workflows: [first, slow] });
+  await runtime.sleep("90s");
+  const { runs } = await runtime.listRuns({ workflowName: "slow" });
+  expect(runs.map(({ status }) => status).toSorted()).toEqual(["running", "timedOut"]);
+});
+
+test("a scheduled run has a handler, and an older run gets one when it continues", async () => {
+  const renews = async (ctx: ContextOf<typeof parent>) => {
+    await ctx.waitForSignal("renew");
+    await ctx.continueAsNew();
+  };
+  const [before, after] = [{ version: 1 }, options].map((rest) =>
+    defineWorkflow({ name: "entity", ...rest }, renews),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [before as typeof parent] });
+  await runtime.startWorkflow("entity", undefined, { workflowId: "entity" });
+  await runtime.restart({ workflows: [after as typeof parent, order, report] });
+  await runtime.getRun("entity").signal("renew");
+  const schedule = await runtime.schedule(order, { scheduleId: "s", every: "1d", input: "throws" });
+  await schedule.trigger();
+  await runtime.sleep("1s");
+  await runtime.getRun("entity").terminate();
+  const names = (await reportsIn(runtime)).map(({ workflowName }) => workflowName);
+  expect(names.toSorted()).toEqual(["entity", "order"]);
+});
+
+test("a run that is deleted at once, and another with its id and number, each have a handler", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [order, report] });
+  for (const reason of ["first", "second"]) {
+    const run = await runtime.startWorkflow(order, "waits", { workflowId: "a" });
+    await run.terminate({ reason });
+    await run.delete();
+  }
+  const reasons = (await reportsIn(runtime)).map(({ error }) => error.message);
+  expect(reasons.toSorted()).toEqual(["first", "second"]);
+});
+
+test.each([
+  { what: "a name", onFailure: "report" },
+  { what: "null", onFailure: null },
+  { what: "a graph", onFailure: failingGraph },
+  {
+    what: "a workflow with a schema",
+    onFailure: defineWorkflow({ name: "a", version: 1, input: z.any() }, async () => {}),
+  },
+])("onFailure refuses $what", ({ onFailure }) => {
+  const odd = { name: "odd", version: 1, onFailure: onFailure as typeof report };
+  expect(() => defineWorkflow(odd, async () => {})).toThrow(/defineWorkflow.onFailure/);
+});

@@ -584,6 +584,7 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
       searchable: asked.searchable,
       memo: asked.memo,
       metadata: asked.metadata,
+      onFailure: asked.onFailure,
       retentionMs: asked.retentionMs,
       signal: firstSignal(asked),
       place: asked.place,

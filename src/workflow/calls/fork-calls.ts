@@ -22,6 +22,7 @@ import {
   START_KEY,
 } from "../../model/command.ts";
 import { FORK_INHERITANCE_LEVEL, NESTED_START_LEVEL } from "../../model/command-levels.ts";
+import { nextFailureHandler } from "../../model/failure-handler.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { compensatedSaga } from "../../model/operation-key.ts";
 import { rulesAt } from "../../model/replay-rules.ts";
@@ -471,7 +472,7 @@ function rangesOf(events: readonly EventSummary[]): SeqRange[] {
 function startAgain(
   start: RunStart,
   request: ForkRequest,
-  { payloadBytesMax: limitBytes }: PrepareOptions,
+  { payloadBytesMax: limitBytes, registry }: PrepareOptions,
 ): RunStart {
   const { attributes, memo } = start;
   const input = request.input ?? start.input;
@@ -490,7 +491,9 @@ function startAgain(
     formerPlace: undefined,
     ...debounce,
   };
-  return { ...start, ...absent, ...policies, input, workflowVersion };
+  const definition = registry.get(start.workflowName, workflowVersion);
+  const onFailure = nextFailureHandler(start.onFailure, definition);
+  return { ...start, ...absent, ...policies, input, workflowVersion, onFailure };
 }
 
 /**

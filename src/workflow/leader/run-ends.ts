@@ -19,6 +19,7 @@ import {
 } from "../../model/command.ts";
 import { NESTED_START_LEVEL, TRACE_LEVEL } from "../../model/command-levels.ts";
 import { failureOf } from "../../model/failure.ts";
+import { nextFailureHandler } from "../../model/failure-handler.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
 import { REPLAY_RULES_LEVEL, RULES_1_LEVEL, rulesAt } from "../../model/replay-rules.ts";
@@ -290,6 +291,7 @@ class NextStarts {
         attributes,
         memo,
         metadata: first.metadata,
+        onFailure: nextFailureHandler(first.onFailure, definition),
         retentionMs,
         scheduledTime,
         place: waits ? { key: "", priority: 0, ...place, queue } : undefined,

@@ -46,6 +46,7 @@ import type {
   Update,
   UpdateCompleted,
 } from "../../../src/model/command.ts";
+import { encodeFailureHandler } from "../../../src/model/failure-handler.ts";
 
 export const bytes16: fc.Arbitrary<Uint8Array> = fc.uint8Array({ minLength: 16, maxLength: 16 });
 export const anyText: fc.Arbitrary<string> = fc.string({ unit: "grapheme", maxLength: 12 });
@@ -180,6 +181,15 @@ const start: fc.Arbitrary<RunStart> = fc.record(
     debounceMaxMs: some,
     debounceKey: fc.constantFrom("acme", "é"),
     metadata: fc.constant(Uint8Array.from(Buffer.from('\0{"raftwork:metadata":{"a":"b"}}'))),
+    onFailure: fc
+      .constantFrom(null, {
+        workflowName: "alert",
+        workflowVersion: 1,
+        runTimeoutMs: 0,
+        retentionMs: 5,
+        queue: "mail",
+      })
+      .map((handler) => Uint8Array.from(encodeFailureHandler(handler))),
     trace: fc.constantFrom(
       `{"traceparent":"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}`,
     ),

@@ -201,7 +201,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     simulator: "host",
   },
   hostPatch("host: delivered and not removed", "a row of the outbox that stays when it is done", {
-    file: "src/machine/calls.ts",
+    file: "src/machine/outbox.ts",
     original: `    changes.removeReadable(key);
 `,
     replacement: "",

@@ -1,0 +1,82 @@
+/**
+ * Starts the `onFailure` workflow of a run that has failed, timed out or been terminated.
+ *
+ * Invariant: it starts exactly once. The entry that ends the run writes the start to the outbox, and
+ * the entry that applies the start removes it. All members must build the same bytes, so the input
+ * is plain JSON, and its texts never change.
+ */
+import type { Command, Failure, RunStart } from "../model/command.ts";
+import { decodeFailureHandler, encodeFailureHandler } from "../model/failure-handler.ts";
+import type { RunStatusName } from "../model/history-event.ts";
+import { NAME_BYTES_MAX, utf8Size } from "../model/names.ts";
+import { encodeOutbox, outboxKey } from "../model/run-links.ts";
+import { encodePayload } from "../model/values/payload-codec.ts";
+import type { MachineRun } from "./active-runs.ts";
+import type { BatchChanges } from "./batch-changes.ts";
+import { activeStart } from "./run-events.ts";
+
+/** The replay rules that every member with handlers has. */
+const HANDLER_RULES = 2;
+
+/** Called when a run with the flag `hasFailureHandler` ends, before its history is packed. */
+export function enqueueFailureHandler(
+  run: MachineRun,
+  { status, command }: { readonly status: RunStatusName; readonly command: Command },
+  changes: BatchChanges,
+): void {
+  if (status !== "failed" && status !== "timedOut" && status !== "terminated") return;
+  const ended = activeStart(run, changes);
+  const handler = ended.onFailure && decodeFailureHandler(ended.onFailure);
+  if (handler === undefined || handler === null) return;
+  const { workflowId, runNumber, workflowName } = run;
+  const input = { workflowId, runNumber, workflowName, status, error: describeEnd(command) };
+  // The two runs must not share idempotency keys, which follow from their ids.
+  const runId = Uint8Array.from(run.runId, (byte) => byte ^ 0xff);
+  const { queue, ...definition } = handler;
+  const start: RunStart = {
+    type: "RunStart",
+    workflowId: handlerId(run),
+    runId,
+    requestId: runId,
+    ...definition,
+    input: encodePayload(input, { field: "input", limitBytes: Infinity, ignoresTypes: true }),
+    ifRunning: "useExisting",
+    ifClosed: "startNew",
+    historyEventsMax: ended.historyEventsMax,
+    historyBytesMax: ended.historyBytesMax,
+    rules: Math.max(ended.rules ?? 0, HANDLER_RULES),
+    place: queue === null ? undefined : { queue, key: "", priority: 0 },
+    metadata: ended.metadata,
+    onFailure: encodeFailureHandler(null),
+  };
+  changes.putReadable(outboxKey(run, `$${start.workflowId}`), encodeOutbox(start));
+  changes.effects.push({ type: "outboxGrew" });
+}
+
+/** Has the run's id, because its number is used again after a deletion. */
+function handlerId({ workflowId, runId }: MachineRun): string {
+  const hex = Buffer.from(runId).toString("hex");
+  const id = `on-failure:${workflowId}:${hex}`;
+  return utf8Size(id) <= NAME_BYTES_MAX ? id : `on-failure:${hex}`;
+}
+
+/** Returns the error for the command that has ended a run. */
+function describeEnd(command: Command): object {
+  if (command.type === "RunFail") return plainError(command.failure);
+  const [name, code, message] =
+    command.type === "Terminate"
+      ? ["WorkflowTerminatedError", "ERR_WORKFLOW_TERMINATED", command.reason || "terminated"]
+      : ["WorkflowTimedOutError", "ERR_WORKFLOW_TIMED_OUT", "exceeded its runTimeout"];
+  return { name, message, code, stack: null, cause: null, errors: [] };
+}
+
+function plainError({ name, message, code, stack, cause, errors }: Failure): object {
+  return {
+    name,
+    message,
+    code: code || null,
+    stack: stack || null,
+    cause: cause && plainError(cause),
+    errors: errors?.map(plainError) ?? [],
+  };
+}
