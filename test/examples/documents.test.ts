@@ -26,7 +26,7 @@ type AnyRuntime = raftwork.WorkflowRuntime | testing.TestRuntime;
 
 const guide = readdirSync(join(root, "docs/guide"), { recursive: true, encoding: "utf8" });
 const pages = guide.filter((name) => name.endsWith(".md")).sort();
-const programs = ["README.md", ...pages.map((name) => `docs/guide/${name}`)].flatMap(programsOf);
+const programs = ["README.md", "docs/SKILL.md", ...pages.map((name) => `docs/guide/${name}`)].flatMap(programsOf);
 /** Folders with the public calls. */
 const sources = [
   "src/ai",
