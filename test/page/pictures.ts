@@ -11,7 +11,7 @@ import type { Page } from "playwright-core";
 import { serve } from "raftwork/server";
 import { openBrowser } from "./browser.ts";
 import { research } from "./office.ts";
-import { fillShop, openShop, orderOf, place } from "./shop.ts";
+import { account, fillShop, openShop, orderOf, place } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
 
 const PACE_MS = 300;
@@ -68,6 +68,14 @@ async function markFailed(page: Page): Promise<void> {
   }
 }
 
+/** Opens the balance of an account, and tops it up. */
+async function topUp(page: Page): Promise<void> {
+  for (const name of ["balance", "topUp"]) await page.getByRole("button", { name }).click();
+  await page.getByLabel("amount").fill("250");
+  await page.getByRole("button", { name: "Send topUp" }).click();
+  await page.getByRole("form", { name: "Call balance" }).getByText("60").waitFor();
+}
+
 await openShop(runtime, PACE_MS);
 await delay(SETTLE_MS);
 const moment = await firstFailure("order-48208");
@@ -105,6 +113,16 @@ await take({
   sign: ".steps li",
 });
 await take({ name: "dashboard-cluster", address: "?page=cluster", sign: ".chart canvas" });
+
+for (const one of runtimes) one.registerWorkflow(account);
+const metadata = { tenant: "acme", openedBy: "u-7" };
+await runtime.startWorkflow(account, -190, { workflowId: "account-ada", metadata });
+await take({
+  name: "dashboard-entity",
+  address: "?run=account-ada",
+  sign: ".messages",
+  prepare: topUp,
+});
 
 await fillShop(runtime, 1000);
 await take({ name: "dashboard-causes", address: "", sign: ".timeline .line" });
