@@ -6,6 +6,7 @@ import type { RunRow } from "../../src/server/answers.ts";
 import { address, isOpen } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
 import { Causes, LeaveCause } from "./causes-view.tsx";
+import { RunChart } from "./chart-view.tsx";
 import { rowKey } from "./feed.ts";
 import { EmptyState, Filters } from "./filters.tsx";
 import { OpenApprovals } from "./questions.tsx";
@@ -134,8 +135,8 @@ function Lines() {
     ref.current?.scrollTo(0, 0);
     scrollTo(0, 0);
   };
-  const { cause, failedAgain } = address.value;
-  useLayoutEffect(toTop, [cause, failedAgain]);
+  const { cause, failedAgain, from, to } = address.value;
+  useLayoutEffect(toTop, [cause, failedAgain, from, to]);
   const all = rows.value;
   const first = Math.max(0, Math.floor(top / ROW) - OVERSCAN);
   const last = Math.min(all.length, Math.floor((top + height) / ROW) + OVERSCAN);
@@ -151,6 +152,8 @@ function Lines() {
         </button>
       )}
       <Causes />
+      {/* On a phone the causes must fit the first screen, so the chart is shown here instead. */}
+      {!isCauseListed() && <RunChart />}
       {isEmpty.value &&
         !mayFindMore.value &&
         (isCauseListed() ? <p class="empty">No runs are left.</p> : <EmptyState />)}
