@@ -7,6 +7,9 @@ import { NAME_BYTES_MAX } from "./limits.ts";
 
 export { NAME_BYTES_MAX };
 
+/** Key of the metadata in its payload, and in the specification of a schedule. */
+export const METADATA_KEY = "raftwork:metadata";
+
 /** Vendor of a graph's input schema. Distinguishes graphs from other workflows. */
 export const GRAPH_VENDOR = "raftwork:graph";
 

@@ -23,8 +23,12 @@ import {
   UpgradeInProgressError,
   WorkflowNotFoundError,
 } from "../errors/index.ts";
-import { METADATA_KEY } from "../model/command-levels.ts";
-import { assertWellFormed, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import {
+  assertWellFormed,
+  METADATA_KEY,
+  SCHEDULE_RULES_LEVEL,
+  SCHEDULE_WORKFLOW,
+} from "../model/names.ts";
 import { nextTimes } from "./next-times.ts";
 import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
 import {

@@ -14,8 +14,12 @@ import type { ChildOptions, ChildRun } from "../api/other-runs.ts";
 import { isSameValue } from "../api/same-value.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { ScheduleNotFoundError } from "../errors/index.ts";
-import { METADATA_KEY } from "../model/command-levels.ts";
-import { SCHEDULE_BLOCKED_BY, SCHEDULE_FORK, SCHEDULE_RULES } from "../model/names.ts";
+import {
+  METADATA_KEY,
+  SCHEDULE_BLOCKED_BY,
+  SCHEDULE_FORK,
+  SCHEDULE_RULES,
+} from "../model/names.ts";
 import type { ScheduledStart } from "../workflow/execution/run-calls.ts";
 import { type DuePolicy, DueTimes } from "./due-times.ts";
 import { type DueTime, dueTimes, nextTimes } from "./next-times.ts";
