@@ -5,7 +5,7 @@
  * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. When you add
  * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
  */
-import { METADATA_KEY } from "./names.ts";
+import { METADATA_KEY, ON_FAILURE_KEY } from "./names.ts";
 import { REPLAY_RULES_LEVEL } from "./replay-rules.ts";
 import { TYPE_KEY } from "./values/value-types.ts";
 import { type Cursor, readVarint } from "./varint.ts";
@@ -164,9 +164,6 @@ export const CHECKED_INPUT_LEVEL = 4;
 
 /** Level of `Send.knownAt`. */
 export const KNOWN_AT_LEVEL = 4;
-
-/** Key of the handler in `RunStart.onFailure`. */
-export const ON_FAILURE_KEY = "raftwork:onFailure";
 
 /** Level of the payloads that {@link levelOfPayloads} finds. */
 export const PAYLOAD_LEVEL = 4;

@@ -2,7 +2,7 @@
  * `RunStart.onFailure`: the workflow that is started when the run fails. The start carries all that
  * apply needs for that, because apply has no definitions.
  */
-import { ON_FAILURE_KEY } from "./command-levels.ts";
+import { ON_FAILURE_KEY } from "./names.ts";
 import { decodePayload, encodePayload } from "./values/payload-codec.ts";
 import { malformed, name, uint32, uint64 } from "./wire.ts";
 

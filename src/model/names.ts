@@ -10,6 +10,9 @@ export { NAME_BYTES_MAX };
 /** Key of the metadata in its payload, and in the specification of a schedule. */
 export const METADATA_KEY = "raftwork:metadata";
 
+/** Key of the handler in `RunStart.onFailure`. */
+export const ON_FAILURE_KEY = "raftwork:onFailure";
+
 /** Vendor of a graph's input schema. Distinguishes graphs from other workflows. */
 export const GRAPH_VENDOR = "raftwork:graph";
 
