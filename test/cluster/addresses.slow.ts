@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { some } from "../support/suite.ts";
+import { range, some } from "../support/suite.ts";
 import { NODES, openCluster } from "./open.ts";
 
 function movedTo(port: number, moved: string): (nodeId: string) => string {
@@ -16,12 +16,7 @@ function hears(at: NodeCluster, nodeId: string, other: string): boolean {
   return members.some((member) => member.nodeId === other && member.isConnected);
 }
 
-test.each(
-  some(
-    Array.from({ length: 20 }, (_, at) => at + 1),
-    4,
-  ),
-)(
+test.each(some(range(20), 4))(
   "a node that moved while its leader could not be reached is found again (SEED=%d)",
   async (seed) => {
     const at = await openCluster({ seed });

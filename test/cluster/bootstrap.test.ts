@@ -6,7 +6,7 @@ import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { slowTest, some } from "../support/suite.ts";
+import { range, slowTest, some } from "../support/suite.ts";
 import { newCluster } from "./open.ts";
 
 function addressOf(nodeId: string): string {
@@ -36,36 +36,34 @@ function begin(
   });
 }
 
-test.each(
-  some(
-    Array.from({ length: 12 }, (_, at) => at + 1),
-    4,
-  ),
-)("three nodes that discover each other in any order form one cluster (SEED=%d)", async (seed) => {
-  const nodes = ["n1", "n2", "n3"];
-  const at = newCluster({ nodes, seed });
-  const dice = new SeededRandom(seed);
-  at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
-  const pauseMs = (): number => dice.next() * 800;
-  for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
-    // Each knows itself by its discovery, too, and the others in an order of its own.
-    begin(
-      at,
-      id,
-      nodes.toSorted(() => dice.next() - 0.5),
-      pauseMs,
-    );
-    await at.advance(dice.next() * 500);
-  }
-  if (seed % 2 === 0) {
-    const victim = nodes[dice.below(3)] ?? "";
-    await at.advance(dice.next() * 1500);
-    at.kill(victim);
-    begin(at, victim, nodes, pauseMs);
-  }
-  await at.until(() => nodes.every((id) => at.voters(id).length === 3), 120_000);
-  expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
-});
+test.each(some(range(12), 4))(
+  "three nodes that discover each other in any order form one cluster (SEED=%d)",
+  async (seed) => {
+    const nodes = ["n1", "n2", "n3"];
+    const at = newCluster({ nodes, seed });
+    const dice = new SeededRandom(seed);
+    at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
+    const pauseMs = (): number => dice.next() * 800;
+    for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
+      // Each knows itself by its discovery, too, and the others in an order of its own.
+      begin(
+        at,
+        id,
+        nodes.toSorted(() => dice.next() - 0.5),
+        pauseMs,
+      );
+      await at.advance(dice.next() * 500);
+    }
+    if (seed % 2 === 0) {
+      const victim = nodes[dice.below(3)] ?? "";
+      await at.advance(dice.next() * 1500);
+      at.kill(victim);
+      begin(at, victim, nodes, pauseMs);
+    }
+    await at.until(() => nodes.every((id) => at.voters(id).length === 3), 120_000);
+    expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
+  },
+);
 
 slowTest("two of three expected nodes do not bootstrap until the third arrives", async () => {
   const at = newCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });

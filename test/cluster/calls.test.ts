@@ -10,7 +10,7 @@ import {
 } from "../../src/errors/index.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { some } from "../support/suite.ts";
+import { range, some } from "../support/suite.ts";
 import { type ClusterOptions, NODES, openCluster } from "./open.ts";
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
@@ -106,36 +106,34 @@ describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
 });
 
 describe("calls during leader changes", () => {
-  test.each(
-    some(
-      Array.from({ length: 40 }, (_, at) => at + 1),
-      8,
-    ),
-  )("take effect once each, whether the leader dies or closes (SEED=%d)", async (seed) => {
-    const { at } = await open(seed);
-    const dice = new SeededRandom(seed);
-    const caller = NODES[dice.below(3)] ?? "";
-    const count = 20;
-    const run = await at.wait(at.node(caller).startWorkflow(gather, count, { workflowId: "w" }));
-    const signals: Promise<void>[] = [];
-    for (let number = 0; number < count; number += 1) {
-      signals.push(run.signal("add", number));
-      await at.advance(dice.next() * 3);
-      if (number % 7 !== 3) continue;
-      const leader = at.leader;
-      if (leader === null || leader === caller) continue;
-      if (dice.below(2) === 0) at.kill(leader);
-      else await at.stop(leader);
-      await at.advance(dice.next() * 5);
-      await at.wait(at.start(leader));
-    }
-    await at.wait(Promise.all(signals));
-    const seen = await at.wait(run.waitForCompletion());
-    // Each once; concurrent calls may have overtaken each other.
-    expect(seen.toSorted((one, other) => one - other)).toEqual(
-      Array.from({ length: count }, (_, n) => n),
-    );
-  });
+  test.each(some(range(40), 8))(
+    "take effect once each, whether the leader dies or closes (SEED=%d)",
+    async (seed) => {
+      const { at } = await open(seed);
+      const dice = new SeededRandom(seed);
+      const caller = NODES[dice.below(3)] ?? "";
+      const count = 20;
+      const run = await at.wait(at.node(caller).startWorkflow(gather, count, { workflowId: "w" }));
+      const signals: Promise<void>[] = [];
+      for (let number = 0; number < count; number += 1) {
+        signals.push(run.signal("add", number));
+        await at.advance(dice.next() * 3);
+        if (number % 7 !== 3) continue;
+        const leader = at.leader;
+        if (leader === null || leader === caller) continue;
+        if (dice.below(2) === 0) at.kill(leader);
+        else await at.stop(leader);
+        await at.advance(dice.next() * 5);
+        await at.wait(at.start(leader));
+      }
+      await at.wait(Promise.all(signals));
+      const seen = await at.wait(run.waitForCompletion());
+      // Each once; concurrent calls may have overtaken each other.
+      expect(seen.toSorted((one, other) => one - other)).toEqual(
+        Array.from({ length: count }, (_, n) => n),
+      );
+    },
+  );
 
   test.each(some([1, 2, 3, 4, 5], 2))(
     "a leader that closes transfers leadership, so no call waits for an election timeout (SEED=%d)",

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster, type TestNodeOptions } from "../support/cluster.ts";
-import { some } from "../support/suite.ts";
+import { range, some } from "../support/suite.ts";
 import { newCluster } from "./open.ts";
 
 function names(count: number): string[] {
@@ -54,28 +54,26 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
     },
   );
 
-  test.each(
-    some(
-      Array.from({ length: 10 }, (_, at) => 100 * count + at),
-      2,
-    ),
-  )("killed during bootstrap, on a lossy network, form one cluster (SEED=%d)", async (seed) => {
-    const nodes = names(count);
-    const at = newCluster({ seed, nodes });
-    const dice = new SeededRandom(seed);
-    at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
-    for (const id of nodes) begin(at, id);
-    const kills = 2 + dice.below(10);
-    for (let kill = 0; kill < kills; kill += 1) {
-      await at.advance(dice.next() ** 2 * 400);
-      const victim = nodes[dice.below(count)] ?? "";
-      at.kill(victim);
-      await at.advance(dice.next() * 150);
-      begin(at, victim);
-    }
-    at.network.setFaults({ lossRate: 0, delayMaxMs: 0.5 });
-    await untilAllVote(at, nodes);
-  });
+  test.each(some(range(10, 100 * count), 2))(
+    "killed during bootstrap, on a lossy network, form one cluster (SEED=%d)",
+    async (seed) => {
+      const nodes = names(count);
+      const at = newCluster({ seed, nodes });
+      const dice = new SeededRandom(seed);
+      at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
+      for (const id of nodes) begin(at, id);
+      const kills = 2 + dice.below(10);
+      for (let kill = 0; kill < kills; kill += 1) {
+        await at.advance(dice.next() ** 2 * 400);
+        const victim = nodes[dice.below(count)] ?? "";
+        at.kill(victim);
+        await at.advance(dice.next() * 150);
+        begin(at, victim);
+      }
+      at.network.setFaults({ lossRate: 0, delayMaxMs: 0.5 });
+      await untilAllVote(at, nodes);
+    },
+  );
 });
 
 describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (seed) => {

@@ -1,14 +1,7 @@
 /** Goal: a marker changes nothing in a run's past, and old code cannot walk past one. Method: deployments on a simulated node and cluster. */
-import { type ContextOf, defineWorkflow } from "raftwork";
 import { recordHistory, replayHistory, TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-
-const plain = defineWorkflow({ name: "w", version: 1 }, async () => {});
-type Context = ContextOf<typeof plain>;
-
-function workflowOf(body: (ctx: Context) => Promise<unknown>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
+import { workflowOf } from "../support/workflows.ts";
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   test("a signal that came after a marker's place stays after it", async () => {

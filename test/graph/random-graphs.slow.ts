@@ -7,7 +7,7 @@ import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { parseOperationKey } from "../../src/model/operation-key.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { IS_FULL } from "../support/suite.ts";
+import { IS_FULL, range } from "../support/suite.ts";
 import { NaiveGraph, type NaiveNext } from "./naive-graph.ts";
 
 interface State {
@@ -157,7 +157,7 @@ function modelOf(plan: Plan): NaiveGraph {
   return new NaiveGraph(rules, FIRST);
 }
 
-describe.each(Array.from({ length: IS_FULL ? 100 : 15 }, (_, at) => at + 1))("SEED=%d", (seed) => {
+describe.each(range(IS_FULL ? 100 : 15))("SEED=%d", (seed) => {
   const plan = planOf(seed);
 
   test("each execution starts exactly when the reference model predicts", async () => {

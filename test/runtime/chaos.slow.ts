@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeOptions } from "../../src/runtime/options.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { some } from "../support/suite.ts";
+import { range, some } from "../support/suite.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 interface Op {
@@ -81,46 +81,44 @@ function modeOf(seed: number): RuntimeOptions {
   };
 }
 
-test.each(
-  some(
-    Array.from({ length: 60 }, (_, at) => at + 1),
-    5,
-  ),
-)("runs survive repeated crashes of their node (SEED=%d)", async (seed) => {
-  given = new Map();
-  early = [];
-  const random = new SeededRandom(seed);
-  const world = makeWorld(seed);
-  const programs = Array.from({ length: 1 + random.below(5) }, () => program(random));
-  world.disk.setFaults({
-    writeDelayMs: random.below(3),
-    slowWriteRatio: 0.1,
-    slowWriteDelayMs: 40,
-  });
-  for (let life = 0; life < 2 + random.below(8); life += 1) {
-    const runtime = await openNode(world, {
-      workflows: [chaotic],
-      seed: seed + life,
-      runtime: modeOf(seed),
+test.each(some(range(60), 5))(
+  "runs survive repeated crashes of their node (SEED=%d)",
+  async (seed) => {
+    given = new Map();
+    early = [];
+    const random = new SeededRandom(seed);
+    const world = makeWorld(seed);
+    const programs = Array.from({ length: 1 + random.below(5) }, () => program(random));
+    world.disk.setFaults({
+      writeDelayMs: random.below(3),
+      slowWriteRatio: 0.1,
+      slowWriteDelayMs: 40,
     });
-    for (const [at, ops] of programs.entries()) {
-      const start = runtime.startWorkflow(chaotic, ops, { workflowId: `run-${at}` });
-      start.catch(() => {});
+    for (let life = 0; life < 2 + random.below(8); life += 1) {
+      const runtime = await openNode(world, {
+        workflows: [chaotic],
+        seed: seed + life,
+        runtime: modeOf(seed),
+      });
+      for (const [at, ops] of programs.entries()) {
+        const start = runtime.startWorkflow(chaotic, ops, { workflowId: `run-${at}` });
+        start.catch(() => {});
+      }
+      const untilMs = world.scheduler.now() + 20 + random.below(400);
+      await world.scheduler.run({ untilMs });
+      world.disk.crash();
+      world.scheduler.clear();
     }
-    const untilMs = world.scheduler.now() + 20 + random.below(400);
-    await world.scheduler.run({ untilMs });
-    world.disk.crash();
-    world.scheduler.clear();
-  }
-  world.disk.setFaults({ writeDelayMs: 0, slowWriteRatio: 0 });
-  const runtime = await openNode(world, { workflows: [chaotic], seed, runtime: modeOf(seed) });
-  const blocked: unknown[] = [];
-  runtime.events.on("runBlocked", ({ error }) => blocked.push(error));
-  const results = programs.map((ops, at) =>
-    runtime.runWorkflow(chaotic, ops, { workflowId: `run-${at}` }),
-  );
-  expect(await within(world, Promise.all(results))).toEqual(programs.map(model));
-  expect(early).toEqual([]);
-  expect(blocked).toEqual([]);
-  await within(world, runtime.close());
-});
+    world.disk.setFaults({ writeDelayMs: 0, slowWriteRatio: 0 });
+    const runtime = await openNode(world, { workflows: [chaotic], seed, runtime: modeOf(seed) });
+    const blocked: unknown[] = [];
+    runtime.events.on("runBlocked", ({ error }) => blocked.push(error));
+    const results = programs.map((ops, at) =>
+      runtime.runWorkflow(chaotic, ops, { workflowId: `run-${at}` }),
+    );
+    expect(await within(world, Promise.all(results))).toEqual(programs.map(model));
+    expect(early).toEqual([]);
+    expect(blocked).toEqual([]);
+    await within(world, runtime.close());
+  },
+);

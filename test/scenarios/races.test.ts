@@ -1,15 +1,11 @@
 /** Goal: a message goes only to someone who gets it. Method: one node and three, in every mode. */
-import { type ContextOf, defineWorkflow, PromiseSettledError, query } from "raftwork";
+import { defineWorkflow, PromiseSettledError, query } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
+import { type Context, workflowOf } from "../support/workflows.ts";
 import { describeModes, MODES, openIn } from "./modes.ts";
 
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => ctx.sleep("1m"));
-type Context = ContextOf<typeof child>;
-
-function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 const RACES: Record<string, (ctx: Context) => Promise<unknown>[]> = {
   "a child": (ctx) => [ctx.runChild(child), ctx.waitForSignal("refund")],

@@ -1,7 +1,7 @@
 // Goal: the gate notices every planted bug that a simulator can see, and gives the same answer each time. Method: the seeds that catch the
 // planted bugs, and some of the core simulator, run on the real sources. `.ci/run --full` tries new seeds.
 import { expect, test } from "vitest";
-import { some } from "../support/suite.ts";
+import { range, some } from "../support/suite.ts";
 import { runSeed } from "./core/run-seed.ts";
 import { runHostSeed } from "./host/run-seed.ts";
 import { KNOWN_EVENTS, KNOWN_SEEDS } from "./mutants/known-seeds.ts";
@@ -14,13 +14,9 @@ function knownSeeds(wanted: "core" | "host"): number[] {
   return [...new Set(seeds)];
 }
 
-function range(first: number, count: number): number[] {
-  return Array.from({ length: count }, (_, at) => first + at);
-}
-
 test.each([
   ...knownSeeds("core").map((seed) => ({ seed, events: KNOWN_EVENTS })),
-  ...some(range(1, 100), 20).map((seed) => ({ seed, events: 20_000 })),
+  ...some(range(100), 20).map((seed) => ({ seed, events: 20_000 })),
 ])("a Raft group is safe and heals (SEED=$seed, $events events)", (options) => {
   const result = runSeed(options);
   expect(result.isGood ? "" : result.report).toBe("");

@@ -2,7 +2,7 @@
 // `npm run sim:one-node` runs many more seeds.
 import { describe, expect, test } from "vitest";
 import { CRASH_POINTS } from "../../src/storage/memory-disk.ts";
-import { cases, slowTest } from "../support/suite.ts";
+import { cases, range, slowTest } from "../support/suite.ts";
 import { runSeed, type SeedReport } from "./one-node.ts";
 
 const SEEDS = 100;
@@ -10,14 +10,11 @@ const SEEDS = 100;
 describe("one node that crashes repeatedly", () => {
   const reports: SeedReport[] = [];
 
-  test.each(Array.from({ length: cases(SEEDS) }, (_, at) => at + 1))(
-    "loses nothing (SEED=%d)",
-    async (seed) => {
-      const report = await runSeed(seed);
-      reports.push(report);
-      expect(report.violations).toEqual([]);
-    },
-  );
+  test.each(range(cases(SEEDS)))("loses nothing (SEED=%d)", async (seed) => {
+    const report = await runSeed(seed);
+    reports.push(report);
+    expect(report.violations).toEqual([]);
+  });
 
   slowTest("these seeds covered every kind of crash point, and ran steps", () => {
     const points = new Set(reports.flatMap(({ crashPoints }) => crashPoints));

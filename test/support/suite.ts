@@ -20,6 +20,11 @@ export function testSeed(): number {
   return IS_FULL ? Date.now() % 1_000_000 : 1;
 }
 
+/** Returns `count` consecutive numbers, such as seeds. */
+export function range(count: number, first = 1): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
+
 /** Returns `count` evenly spaced elements of a list of seeds or like cases; in the full suite, all. */
 export function some<T>(all: readonly T[], count: number): T[] {
   const step = IS_FULL ? 1 : Math.max(1, all.length / count);

@@ -3,17 +3,9 @@
  * node.
  */
 import { describe, expect, test } from "vitest";
-import { defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { CancelledError } from "../../src/errors/index.ts";
+import { workflowOf } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
-
-function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 describe("a scope with an AbortSignal", () => {
   test.each(["onEviction", "always"] as const)(

@@ -1,8 +1,6 @@
 /** Goal: a cancel reaches the right operations, in order and in one turn, and cleanup is durable. Scenarios 93 to 100. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import {
   CancelledError,
   WorkflowCancelledError,
@@ -10,13 +8,8 @@ import {
   WorkflowTerminatedError,
   WorkflowTimedOutError,
 } from "../../src/errors/index.ts";
+import { type Context, workflowOf } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
-
-function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 function hang({ abortSignal }: { abortSignal: AbortSignal }): Promise<never> {
   return new Promise((_resolve, reject) => {

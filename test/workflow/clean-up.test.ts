@@ -5,14 +5,11 @@
 import { describe, expect, test } from "vitest";
 import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
 import type { Saga } from "../../src/api/saga.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { SagaFailedError, ScopeTimeoutError } from "../../src/errors/index.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { type Context } from "../support/workflows.ts";
 import { Harness, type LogLine, recordingLogger } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 const UNKNOWN = "the outcome of a step is unknown; it may have taken effect";

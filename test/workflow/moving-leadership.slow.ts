@@ -9,8 +9,6 @@
 import { describe, expect, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { encodeBatch } from "../../src/model/batch.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -21,6 +19,7 @@ import { seeds } from "../storage/support.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";
 import { cases } from "../support/suite.ts";
+import { type Context } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
@@ -28,8 +27,6 @@ const SEEDS = Number(process.env["SEEDS"] ?? cases(15));
 const NODES = 3;
 const RUNS = ["x", "y", "z"];
 const ROUNDS = 250;
-
-type Context = TypedWorkflowContext<void, None, None, None>;
 
 interface Program {
   readonly ctx: Context;

@@ -3,21 +3,14 @@
  * the old code runs for a while on one node; the next node has the new code and the same disk.
  */
 import { describe, expect, test } from "vitest";
-import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { replayHistory } from "../../src/testing/index.ts";
 import { collect } from "../support/promises.ts";
+import { type Context, workflowOf } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
-type Context = TypedWorkflowContext<void, None, None, None>;
 type Body = (ctx: Context) => Promise<unknown>;
 
 const HOUR = 3_600_000;
-
-function workflowOf(body: Body): AnyWorkflow {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 /** Runs `before` for a while, then `after` on the same disk. */
 async function change(

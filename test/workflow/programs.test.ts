@@ -6,17 +6,14 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import { decodeBatch } from "../../src/model/batch.ts";
 import { decodeCommand } from "../../src/model/command.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { cases, slowTest } from "../support/suite.ts";
+import { type Context } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
 
 type Op =
   | { readonly kind: "step" | "fail" | "var" | "once" | "patched"; readonly name: string }

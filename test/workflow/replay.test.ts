@@ -4,16 +4,8 @@
  */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
-import { defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
+import { type Context, workflowOf } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
-
-function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 const ALWAYS = { replay: "always" } as const;
 

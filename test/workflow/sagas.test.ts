@@ -3,10 +3,7 @@
  * half-way.
  */
 import { describe, expect, test } from "vitest";
-import { defineWorkflow } from "../../src/api/definition.ts";
-import type { None } from "../../src/api/messages.ts";
 import type { Saga } from "../../src/api/saga.ts";
-import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
 import {
   CancelledError,
   SagaFailedError,
@@ -15,9 +12,8 @@ import {
   WorkflowFailedError,
 } from "../../src/errors/index.ts";
 import { matchesError } from "../../src/model/failure.ts";
+import { workflowOf } from "../support/workflows.ts";
 import { Harness } from "./harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 
@@ -50,10 +46,6 @@ class World {
       ONCE,
     );
   }
-}
-
-function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
 }
 
 async function failureOf(node: Harness, workflow: ReturnType<typeof workflowOf>): Promise<Error> {

@@ -1,14 +1,10 @@
 /** Goal: scopes and maps give their operations separate keys, end together, and are cancelled by their own timeouts. */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
-import { defineWorkflow } from "../../src/api/definition.ts";
 import { CancelledError, ScopeTimeoutError } from "../../src/errors/index.ts";
 import { matchesError } from "../../src/model/failure.ts";
+import { workflowOf } from "../support/workflows.ts";
 import { commandsOf, Harness } from "./harness.ts";
-
-function workflowOf<T>(body: (ctx: WorkflowContext) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 function checkpoints(node: Harness): string[] {
   return commandsOf(node).flatMap((command) =>

@@ -1,13 +1,8 @@
 /** Goal: a condition settles when local state makes it true, in order of creation, one at a time, the same on every node. */
 import { runInNewContext } from "node:vm";
 import { describe, expect, test } from "vitest";
-import type { WorkflowContext } from "../../../src/api/context.ts";
-import { defineWorkflow } from "../../../src/api/definition.ts";
+import { workflowOf } from "../../support/workflows.ts";
 import { commandsOf, Harness } from "../harness.ts";
-
-function workflowOf<T>(body: (ctx: WorkflowContext) => Promise<T>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 describe("conditions", () => {
   test("a condition that is already true settles immediately, without a log entry", async () => {

@@ -1,18 +1,11 @@
 /** Goal: signals reach waits and handlers in log order, each once, whether the signal or the wait comes first. Scenarios 52 to 63. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
-import { type None, signal } from "../../../src/api/messages.ts";
-import type { TypedWorkflowContext } from "../../../src/api/typed-context.ts";
+import { signal } from "../../../src/api/messages.ts";
 import { InvalidArgumentError, WorkflowFailedError } from "../../../src/errors/index.ts";
 import { deferred } from "../../support/promises.ts";
+import { workflowOf } from "../../support/workflows.ts";
 import { commandsOf, Harness, type LogLine, recordingLogger } from "../harness.ts";
-
-type Context = TypedWorkflowContext<void, None, None, None>;
-
-/** A workflow that runs any body, so that a test can define the body inline. */
-function workflowOf(body: (ctx: Context) => Promise<unknown>) {
-  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
-}
 
 test("a signal that the workflow does not declare is refused with an error to its sender", async () => {
   const declares = defineWorkflow(

@@ -1,0 +1,12 @@
+/** A workflow for tests that write its body inline. */
+import { defineWorkflow } from "../../src/api/definition.ts";
+import type { None } from "../../src/api/messages.ts";
+import type { TypedWorkflowContext } from "../../src/api/typed-context.ts";
+
+/** The context of a workflow without input and without declared messages. */
+export type Context = TypedWorkflowContext<void, None, None, None>;
+
+/** Defines version 1 of the workflow "w". */
+export function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
+  return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
+}
