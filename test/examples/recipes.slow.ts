@@ -2,13 +2,13 @@
  * Goal: the recipes keep their promises when they are killed. Method: each runs as a process with
  * the built package. Those that need a framework are in test/packages/recipes.full.ts.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Client } from "pg";
 import { WorkflowRuntime } from "raftwork";
-import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 import { freePort, PostgresServer, query } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { ExampleProcess } from "./example-process.ts";
@@ -19,8 +19,7 @@ const tsx = createRequire(import.meta.url).resolve("tsx");
 let cwd = "";
 
 beforeEach(() => {
-  cwd = mkdtempSync(join(tmpdir(), "raftwork-recipes-"));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  cwd = temporaryDirectory();
 });
 
 function start(name: string, args: string[] = [], env: NodeJS.ProcessEnv = {}): ExampleProcess {

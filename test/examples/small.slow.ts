@@ -1,11 +1,10 @@
 // Goal: the short examples work as described. Method: each is run as a user would run it, in its own process.
 import { execFile } from "node:child_process";
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../support/directories.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const run = promisify(execFile);
@@ -48,8 +47,7 @@ test("06: the pages of a document are read once each, joined, reviewed and publi
 });
 
 test("07: client responses are the same after a restart, and no client is called again", async () => {
-  const parent = await mkdtemp(join(tmpdir(), "raftwork-clients-"));
-  onTestFinished(() => rm(parent, { recursive: true, force: true }));
+  const parent = temporaryDirectory();
   const environment = { CLIENTS_EXAMPLE_DIR: join(parent, "data") };
   const first = (await example("07-clients.ts", environment)).trim().split("\n");
   expect(first.slice(0, -1).toSorted()).toEqual([

@@ -1,7 +1,8 @@
 /** Goal: scenarios of deleting and dismissing ended runs. Method: one node and three, in every mode. */
 import { defineWorkflow } from "raftwork";
 import { expect } from "vitest";
-import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
 
 const NOT_FOUND = { code: "ERR_WORKFLOW_NOT_FOUND" };
 const NOT_ENDED = { code: "ERR_RUN_NOT_ENDED" };

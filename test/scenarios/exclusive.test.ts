@@ -2,8 +2,9 @@
 import { defineGraph, defineWorkflow, query, signal, update } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { errorOf } from "../support/promises.ts";
 import { IS_FULL, IS_SLOW } from "../support/suite.ts";
-import { CALL_MODES, describeModes, errorOf, eventsOf, openIn, withPostgres } from "./modes.ts";
+import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
 
 interface State {
   balance: number;

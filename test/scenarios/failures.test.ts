@@ -10,17 +10,10 @@ import {
   type StepFailedError,
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { z } from "zod";
-import {
-  CALL_MODES,
-  errorOf,
-  openIn,
-  type ScenarioRuntime,
-  scenario,
-  scenariosAreWhole,
-  withPostgres,
-} from "./modes.ts";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, openIn, type ScenarioRuntime, withPostgres } from "./modes.ts";
 
 class Declined extends NonRetryableError {}
 
@@ -86,8 +79,8 @@ function lineOf({ workflowId, runNumber, status, error }: RunFailure): string {
   return `${workflowId} ${runNumber} ${status} ${error.code}`;
 }
 
-describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
-  scenario(mode, "a NonRetryableError ends the attempts of a step and of a node", async () => {
+describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("a NonRetryableError ends the attempts of a step and of a node", async () => {
     const graph = defineGraph<object, { call: undefined }>({
       name: "graph",
       version: 1,
@@ -107,7 +100,7 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(failed.message).toContain("invalid");
   });
 
-  scenario(mode, "each way of failing starts one handler, and no other end does", async () => {
+  test("each way of failing starts one handler, and no other end does", async () => {
     const workflows = [order, report, parent, failingGraph];
     await using runtime = await openIn(mode, workflows, { historyEventsMax: 12 });
     const metadata = { tenant: "acme" };
@@ -148,8 +141,6 @@ describe.each(withPostgres(CALL_MODES))("$mode", (mode) => {
     expect(matchesError(reports.at(-1)?.error, Declined)).toBe(true);
   });
 });
-
-scenariosAreWhole();
 
 test("a handler starts no handler, also after it has continued or been forked", async () => {
   const broken = defineWorkflow(

@@ -3,7 +3,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { defineGraph, defineWorkflow, type Interceptor, type Metadata } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
 
 const tenants = new AsyncLocalStorage<string | undefined>();
 const tenancy: Interceptor = {

@@ -158,40 +158,6 @@ export function describeModes(
   });
 }
 
-const declared = new Set<string>();
-
-/** Declares a scenario in one mode, unless the table of exceptions excludes it there. */
-export function scenario(
-  { mode, name, cluster }: Mode,
-  title: string,
-  body: () => Promise<void>,
-): void {
-  if (cluster?.log === "postgres") afterAll(stopServer);
-  const isExcepted = EXCEPTIONS.some(
-    (one) => title.startsWith(one.title) && one.modes.includes(name),
-  );
-  if (!isExcepted) test(title, body);
-  declared.add(JSON.stringify([mode, title, isExcepted]));
-}
-
-/** Declares a test that a file's scenarios run in all modes, except for those in the table of exceptions. */
-export function scenariosAreWhole(): void {
-  test("every scenario of this file runs in every mode, or is in the table of exceptions", () => {
-    const all = [...declared].map((text) => JSON.parse(text) as [string, string, boolean]);
-    const titles = new Set(all.map(([, title]) => title));
-    for (const title of titles) {
-      const modes = all.filter(([, other]) => other === title).map(([mode]) => mode);
-      const inside = modes.includes("M2") ? CLUSTER_MODES : MODES;
-      const others = modes.includes("client") ? CALL_MODES : inside;
-      const expected = modes.includes("postgres") ? withPostgres(others) : others;
-      expect(modes, title).toEqual(expected.map(({ mode }) => mode));
-    }
-    expect(titles.size).toBeGreaterThan(0);
-  });
-}
-
-export { errorOf } from "../support/promises.ts";
-
 /** Types of a run's events, in order. */
 export async function eventsOf(run: {
   history(): AsyncIterable<{ readonly type: string; readonly key: string | null }>;

@@ -6,7 +6,8 @@ import { defineGraph, defineWorkflow, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { forgetTypes, Money, registerMoney } from "../support/money.ts";
-import { CALL_MODES, describeModes, errorOf, openIn, withPostgres } from "./modes.ts";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
 
 beforeEach(registerMoney);
 afterEach(forgetTypes);
