@@ -16,17 +16,17 @@ for (const key of Object.getOwnPropertySymbols(root)) {
   if (STORE_KEYS.has(key.description)) Reflect.set(root, key, undefined);
 }
 
-/** True inside {@link atRoot}. Entering the root takes eight calls, which nested uses save. */
-export let isAtRoot = false;
+/** `isAtRoot` is true inside {@link atRoot}. Entering the root takes eight calls, which nested uses save. */
+export const position: { isAtRoot: boolean } = { isAtRoot: false };
 
 /** Calls the engine's `fn` in the empty context. Not for user code: up to Node 22, `enterWith` would change that context permanently. */
 export function atRoot<T, A>(fn: (argument: A) => T, argument: A): T {
-  if (isAtRoot) return fn(argument);
-  isAtRoot = true;
+  if (position.isAtRoot) return fn(argument);
+  position.isAtRoot = true;
   try {
     return root.runInAsyncScope(fn, undefined, argument);
   } finally {
-    isAtRoot = false;
+    position.isAtRoot = false;
   }
 }
 
@@ -35,12 +35,12 @@ export function detached<T>(fn: () => T): T;
 export function detached<T, A>(fn: (argument: A) => T, argument: A): T;
 export function detached<T>(fn: (argument: unknown) => T, argument?: unknown): T {
   const resource = atRoot(newResource, TYPE);
-  const wasAtRoot = isAtRoot;
-  isAtRoot = false;
+  const wasAtRoot = position.isAtRoot;
+  position.isAtRoot = false;
   try {
     return resource.runInAsyncScope(fn, undefined, argument);
   } finally {
-    isAtRoot = wasAtRoot;
+    position.isAtRoot = wasAtRoot;
   }
 }
 

@@ -8,7 +8,7 @@
  */
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
-import { atRoot, isAtRoot } from "./async-context.ts";
+import { atRoot, position } from "./async-context.ts";
 
 /** An opaque handle for cancelling a timer or an immediate. */
 export type TimerHandle = object;
@@ -51,7 +51,7 @@ const clearImmediate = realTimer("clearImmediate");
 const monotonicMs: () => number = performance.now.bind(performance);
 
 function setTimeout(callback: () => void, delayMs: number): NodeJS.Timeout {
-  return isAtRoot
+  return position.isAtRoot
     ? nodeTimeout(callback, delayMs)
     : atRoot((ms) => nodeTimeout(callback, ms), delayMs);
 }
@@ -94,7 +94,7 @@ class SystemScheduler implements Scheduler {
   }
 
   setImmediate(callback: () => void): TimerHandle {
-    return isAtRoot ? nodeImmediate(callback) : atRoot(nodeImmediate, callback);
+    return position.isAtRoot ? nodeImmediate(callback) : atRoot(nodeImmediate, callback);
   }
 
   clearImmediate(handle: TimerHandle): void {
