@@ -108,8 +108,8 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect((await run.describe()).status).toBe("cancelled");
   });
 
-  // A replay after every event takes quadratic time.
-  const isLarge = IS_FULL ? mode.replay !== "always" : IS_SLOW && mode.name === "M1";
+  // The full suite adds one seed of kills each: inside, through the client, and on PostgreSQL.
+  const isLarge = mode.mode === "M1" ? IS_SLOW : IS_FULL && mode.mode.endsWith("SEED=1");
   const count = isLarge ? 1000 : 30;
   test("concurrent top-ups over several continuations give the exact balance", async () => {
     await using runtime = await openIn(mode, [account], { historyEventsMax: count * 2 });
