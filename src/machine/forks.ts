@@ -8,7 +8,7 @@
  */
 import type { Resume, RunFork, StepAttemptFailed } from "../model/command.ts";
 import { isChildKey } from "../model/operation-key.ts";
-import type { HistoryRecord, WorkflowHead } from "../model/run-record.ts";
+import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,
@@ -117,8 +117,8 @@ class Fork {
   /** Creates the run. `head` is the previous head of its workflow id. */
   createRun(head: WorkflowHead): MachineRun {
     const changes = this.#changes;
-    const { start, kept, place, openChildren = [] } = this.#command;
-    const { copiedThrough, inherited } = start.forkedFrom;
+    const { start, place, openChildren = [] } = this.#command;
+    const { copiedThrough } = start.forkedFrom;
     const copied: Entry[] = [];
     for (let seq = 1; seq <= copiedThrough; seq += 1) copied.push(copyOf(this.#recordOf(seq)));
     const run = startRun(this.#start(), head, changes, place ?? start.place);
@@ -126,18 +126,12 @@ class Fork {
       run.setFlag("queuedFork");
       run.parkedThrough = copiedThrough;
     }
-    const waiting = this.#copy(run, copied);
+    const kept = this.#kept(copied);
+    const waiting = this.#copy(run, copied, kept);
     if (copiedThrough > 0) recordEvent(run, this.#resume(run), changes);
-    let next = copiedThrough + 1;
-    const last = this.#source.historyLength - 1;
-    for (const { from, through } of kept.toSorted((one, other) => one.from - other.from)) {
-      for (next = Math.max(next, from); next <= Math.min(through, last); next += 1) {
-        const { command } = this.#recordOf(next);
-        const event = copyOf({ command, machineTime: changes.machineTime });
-        if (!(inherited === undefined ? KEPT : KEPT_BY_HEIRS).has(event.command.type)) continue;
-        recordEvent(run, this.#takeOver(run, event), changes);
-        this.#derive(run, event, waiting);
-      }
+    for (const event of kept) {
+      recordEvent(run, this.#takeOver(run, event), changes);
+      this.#derive(run, event, waiting);
     }
     for (const failed of waiting.values()) takeOverAttempts(run, failed, changes);
     for (const key of openChildren) {
@@ -149,6 +143,33 @@ class Fork {
     return run;
   }
 
+  /**
+   * Returns the events that follow the Resume. The answers of dropped updates come first, the
+   * newest update first, so that stopping one handler does not start the next.
+   */
+  #kept(copied: readonly Entry[]): Entry[] {
+    const { start, kept } = this.#command;
+    const { copiedThrough, inherited } = start.forkedFrom;
+    const events: Entry[] = [];
+    const answers = new Map<string, Entry>();
+    let next = copiedThrough + 1;
+    const last = this.#source.historyLength - 1;
+    for (const { from, through } of kept.toSorted((one, other) => one.from - other.from)) {
+      for (next = Math.max(next, from); next <= Math.min(through, last); next += 1) {
+        const { command: bytes } = this.#recordOf(next);
+        const event = copyOf({ command: bytes, machineTime: this.#changes.machineTime });
+        const { command } = event;
+        if (!(inherited === undefined ? KEPT : KEPT_BY_HEIRS).has(command.type)) continue;
+        if (command.type === "UpdateCompleted") answers.set(command.requestId.join(), event);
+        else events.push(event);
+      }
+    }
+    const dropped = copied.flatMap(({ command }) =>
+      command.type === "Update" ? (answers.get(command.requestId.join()) ?? []) : [],
+    );
+    return [...dropped.toReversed(), ...events];
+  }
+
   /** Builds the first event with the time and size of the original, because the function may have branched on them. */
   #start(): Entry<RunFork["start"]> {
     const { start } = this.#command;
@@ -158,11 +179,15 @@ class Fork {
   }
 
   /** Copies the events and rebuilds the state derived from them. Returns the last failed attempts of the steps that are not settled. */
-  #copy(run: MachineRun, events: readonly Entry[]): Map<string, StepAttemptFailed> {
+  #copy(
+    run: MachineRun,
+    events: readonly Entry[],
+    kept: readonly Entry[],
+  ): Map<string, StepAttemptFailed> {
     const changes = this.#changes;
     const waiting = new Map<string, StepAttemptFailed>();
     const answered = new Set<string>();
-    for (const { command } of events) {
+    for (const { command } of [...events, ...kept]) {
       if (command.type === "UpdateCompleted") answered.add(command.requestId.join());
     }
     for (const event of events) {
@@ -214,15 +239,24 @@ class Fork {
       return event;
     }
     // A result already returned to a caller must not change, so this run's result gets its own id.
-    const requestId = known === undefined ? command.requestId : mixed(command.requestId, run.runId);
+    const keepsId = known === undefined || (isSameId && this.#repairs(known));
+    const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
     const { workflowId, runNumber } = run;
     const { machineTime } = changes;
     const request = { machineTime, kind: "update", outcome: "done", runNumber } as const;
     forgetRequest({ workflowId, requestId }, changes);
     holdRequest({ workflowId, requestId }, { ...request, status: null }, changes);
-    if (known === undefined) return event;
+    if (keepsId) return event;
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
     return entryOf({ ...command, requestId }, sentAt);
+  }
+
+  /** True if the update failed in the run that this fork resumes. It may yet take effect. */
+  #repairs({ runNumber, answerSeq }: RequestRecord): boolean {
+    if (this.#command.start.forkedFrom.inherited?.isFirst !== true) return false;
+    if (runNumber !== this.#source.runNumber || answerSeq === undefined) return false;
+    const { command } = copyOf(this.#recordOf(answerSeq));
+    return command.type === "UpdateCompleted" && command.outcome.type === "failure";
   }
 }
 
@@ -246,6 +280,7 @@ const KEPT: ReadonlySet<string> = new Set(["Signal", "Update", "ChildEnded"]);
 const KEPT_BY_HEIRS: ReadonlySet<string> = new Set([
   ...KEPT,
   "Checkpoint",
+  "UpdateCompleted",
   "Sent",
   "TimerFired",
   "PromiseSettled",

@@ -85,20 +85,17 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const isRunning = status === "running";
   const open = new Set<string>();
   const kept: EventSummary[] = [];
-  // Their callers were told that they failed.
-  const cancelled = new Set(
-    events.filter(({ failure }) => failure?.code === "ERR_CANCELLED").map(({ request }) => request),
-  );
+  const { cancelled, answers } = droppedUpdates(from === null ? events : [], place);
   let hasDropped = false;
   let hasDroppedUpdate = false;
   for (const event of events) {
     const { seq, type, key, outcome } = event;
-    let isKept = seq < place || keeps(event);
+    let isKept = seq < place || keeps(event) || answers.has(event);
     if (!isKept && type === "ChildEnded" && open.has(key)) {
       // A cancelled child may have been cancelled with its parent, which adoption finds out.
       const isResumed = resumes(source, choices, key) && outcome !== "completed";
       isKept = isRunning || !(isResumed || outcome === "cancelled");
-    } else if (!isKept && from === null && type === "Update" && cancelled.has(event.request)) {
+    } else if (!isKept && type === "Update" && cancelled.has(event.request)) {
       hasDroppedUpdate = true;
     } else if (!isKept && isMessage(event)) {
       // A fork with another input, from the start, or from the settlement itself asks again.
@@ -126,6 +123,33 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   if (count <= FORK_EVENTS_MAX)
     return { place, kept, openChildren, renewed, undone, retracesUntil };
   throw new ForkRefusedError({ ...refused, events: count, eventsMax: FORK_EVENTS_MAX });
+}
+
+/**
+ * Finds the updates whose callers were told that they failed because of a cancellation. Those after
+ * the fork point are left out. An earlier one is among the copied events, so the fork keeps its
+ * answer instead, which stops its handler; but a handler that has had an effect must go on.
+ */
+function droppedUpdates(
+  events: readonly EventSummary[],
+  place: number,
+): { readonly cancelled: ReadonlySet<string>; readonly answers: ReadonlySet<EventSummary> } {
+  const cancelSeq = events.find(({ type }) => type === "Cancel")?.seq ?? Infinity;
+  const acting = events.filter((event) => isEffect(event) || isCompensation(event));
+  const begun = new Set(acting.flatMap(({ key }) => pathsAround(key)));
+  const copied = new Set(events.slice(0, place).map(({ request }) => request));
+  const cancelled = new Set<string>();
+  const answers = new Set<EventSummary>();
+  for (const event of events.slice(place)) {
+    const { seq, type, key, failure, request } = event;
+    if (type !== "UpdateCompleted" || failure === null) continue;
+    const isCancellation = failure.code === "ERR_CANCELLED";
+    // The handler may have turned the cancellation into an error of its own.
+    const isDropped = (isCancellation || seq > cancelSeq) && !begun.has(`${key}/`);
+    if (isCancellation || isDropped) cancelled.add(request);
+    if (isDropped && copied.has(request)) answers.add(event);
+  }
+  return { cancelled, answers };
 }
 
 /** Returns the keys of the completed steps and accepted calls whose results a fork does not have. */

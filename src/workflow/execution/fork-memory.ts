@@ -8,11 +8,12 @@
  * Invariant: held outcomes whose operations exist are delivered in the order of the history.
  */
 import { CancelledError } from "../../errors/index.ts";
-import type { ForkInheritance, ForkOrigin } from "../../model/command.ts";
+import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { compensatedSaga, pathsAround } from "../../model/operation-key.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { OperationOptions } from "./operation.ts";
+import type { Scope } from "./scope.ts";
 
 /** The memory of one fork on this node. */
 export class ForkMemory {
@@ -24,6 +25,8 @@ export class ForkMemory {
     what: "The saga",
     reason: "the run before this fork undid it",
   });
+  /** The scopes of the update handlers in progress, by the key of their answer. */
+  readonly handlers: Map<string, Scope> = new Map();
   readonly #executor: RunExecutor;
   /** Position of each path in `keyOwners`. */
   readonly #keyOwnerAt: ReadonlyMap<string, number>;
@@ -46,6 +49,12 @@ export class ForkMemory {
   /** True while an outcome waits for the operation with this key. */
   holds(key: string): boolean {
     return this.#held.has(key);
+  }
+
+  /** Returns the answer of an update that the fork drops; undefined for any other. */
+  keptAnswer(key: string): Outcome | undefined {
+    const command = this.#held.get(key)?.[0]?.command;
+    return command?.type === "UpdateCompleted" ? command.outcome : undefined;
   }
 
   /** True if a marker must be false, because the run before got past it without the new code, and an effect of that branch is kept. */
@@ -72,14 +81,24 @@ export class ForkMemory {
     const path = compensatedSaga(key);
     if (path !== undefined && this.undone.has(path))
       this.#executor.cleanUp.cancelSaga(path, this.undoneError);
+    if (event.command.type === "UpdateCompleted") this.#dropUpdate(key, event.command.requestId);
     return true;
+  }
+
+  /** Cancels the handler of an update as the run before did, or keeps it from being called. */
+  #dropUpdate(key: string, requestId: Uint8Array): void {
+    const { signals, operations } = this.#executor;
+    const scope = this.handlers.get(key);
+    const cause = { what: "The update", reason: "it failed in the run before this fork" };
+    if (scope === undefined) signals.dropWaiting(requestId);
+    else operations.cancel(scope, new CancelledError(cause));
   }
 
   /** Called before an operation is created. A step gets what is known of its attempts in the runs before. */
   creating(options: OperationOptions): OperationOptions {
     const { key, work } = options;
     // The function computes a plain first value of a variable again.
-    if (work.type === "assign") this.#held.delete(key);
+    if (work.type === "assign" && work.requestId === undefined) this.#held.delete(key);
     if (this.#held.has(key)) this.#due.add(key);
     if (work.type !== "step") return options;
     const { runId, consumedThrough } = this.#executor;

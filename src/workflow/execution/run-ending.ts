@@ -159,6 +159,14 @@ export function isCancellation(error: unknown, depth = 0): boolean {
   return isCancellation(error.cause, depth + 1);
 }
 
+/** Returns the SagaFailedError that an error is or was caused by; null if there is none. */
+export function failedSagaIn(error: unknown, depth = 0): SagaFailedError | null {
+  if (isInstance(error, SagaFailedError)) return error;
+  if (depth > DEPTH_MAX || !isInstance(error, Error)) return null;
+  const causes: unknown[] = isInstance(error, AggregateError) ? error.errors : [error.cause];
+  return causes.map((cause) => failedSagaIn(cause, depth + 1)).find(Boolean) ?? null;
+}
+
 /** How a run ended, from the last event of its history. */
 export function endingOf(status: RunStatusName, command: Command): RunEnding {
   switch (command.type) {

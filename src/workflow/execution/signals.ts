@@ -269,9 +269,20 @@ export class Signals {
     for (const { handler, buffered } of this.#boxes.values()) {
       if (handler?.isExclusive !== true) continue;
       size.historyLength += buffered.length;
-      if (countsBytes) for (const { payload } of buffered) size.historyBytes += payload.length;
+      if (countsBytes) for (const { bytes = 0 } of buffered) size.historyBytes += bytes;
     }
     return size;
+  }
+
+  /** Removes an update that waits for an exclusive handler. */
+  dropWaiting(requestId: Uint8Array): void {
+    for (const { kind, handler, buffered } of this.#boxes.values()) {
+      if (kind !== "update" || handler?.isExclusive !== true) continue;
+      const at = buffered.findLastIndex(
+        (update) => update.requestId && Buffer.compare(update.requestId, requestId) === 0,
+      );
+      if (at >= 0) buffered.splice(at, 1);
+    }
   }
 
   /** Starts the next exclusive handler, if one has been held back and may start. */

@@ -13,6 +13,7 @@ import { decodePayload, encodeChecked } from "../../model/values/payload-codec.t
 import type { RunExecutor } from "./executor.ts";
 import { NEVER, type Operation } from "./operation.ts";
 import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
+import { failedSagaIn } from "./run-ending.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 import { assertFunction, booleanOf } from "./scope-calls.ts";
@@ -63,17 +64,22 @@ export function handleUpdates(
     isExclusive,
     validateLater: isExclusive ? undefined : verdict,
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
+      const { fork } = executor;
+      const key = inner.path.slice(0, -1);
+      fork?.handlers.set(key, inner);
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
       const refusal =
         isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
-      const outcome = await outcomeOf(executor, name, async () => {
+      const outcome = await outcomeOf(executor, { name, scope }, async () => {
+        if (fork?.keptAnswer(key) !== undefined) return undefined;
         if (refusal === undefined) return handle(inner, input);
         const { workflowId } = executor.run;
         throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });
       });
+      fork?.handlers.delete(key);
       // The handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
-      return answer(executor, scope, { ...received, outcome });
+      return answer(executor, scope, { ...received, outcome: fork?.keptAnswer(key) ?? outcome });
     },
   };
   executor.signals.handle(name, handler, "update");
@@ -118,18 +124,24 @@ function callValidator(
   assertNoPromise(checked, `validator of update ${JSON.stringify(name)}`);
 }
 
-/** Calls a handler. Its error goes to the update's caller and does not fail the run. */
+/**
+ * Calls a handler. Its error goes to the update's caller and does not fail the run, except that a
+ * run with a saga that could not be undone must not end as cancelled.
+ */
 async function outcomeOf(
-  { settings }: RunExecutor,
-  name: string,
+  executor: RunExecutor,
+  { name, scope }: { readonly name: string; readonly scope: Scope },
   call: () => Promise<unknown>,
 ): Promise<Outcome> {
   try {
     const field = `answer of update ${JSON.stringify(name)}`;
-    const limitBytes = settings.payloadBytesMax;
+    const limitBytes = executor.settings.payloadBytesMax;
     const { payload } = encodeChecked(await call(), { field, limitBytes });
     return { type: "value", payload };
   } catch (error) {
+    const isCancelled = executor.call.rules >= 2 && executor.operations.root.cancelledBy !== null;
+    const failedSaga = isCancelled ? failedSagaIn(error) : null;
+    if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
     return { type: "failure", failure: failureOf(error) };
   }
 }

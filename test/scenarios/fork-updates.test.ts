@@ -1,0 +1,142 @@
+/**
+ * Goal: what the caller of an update is told stays true through a cancellation and a fork. Method:
+ * a payment is cancelled at several points; one node and three, in every mode.
+ */
+import { type AnyWorkflow, defineWorkflow, type WorkflowContext } from "raftwork";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes.ts";
+
+type Pay = (ctx: WorkflowContext, amount: number) => Promise<unknown>;
+
+const ONCE = { retry: { maximumAttempts: 1 } } as const;
+
+function account(exclusive: boolean, pay: Pay): AnyWorkflow {
+  return defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+    ctx.onUpdate("pay", { exclusive, handle: (scoped, amount) => pay(scoped, amount as number) });
+    ctx.onSignal("busy", { exclusive, handle: (scoped) => scoped.sleep("1m") });
+    await ctx.waitForSignal("renew");
+    return ctx.continueAsNew(undefined);
+  });
+}
+
+function send(runtime: ScenarioRuntime, input: number) {
+  return runtime.getRun("a").startUpdate("pay", { input, updateId: `pay-${input}` });
+}
+
+/** Sends a payment, or sends it again. Resolves with its result or the code of its error. */
+async function outcome(runtime: ScenarioRuntime, amount: number): Promise<unknown> {
+  return (await send(runtime, amount)).result().catch((error: { code: string }) => error.code);
+}
+
+async function cancel(runtime: ScenarioRuntime): Promise<void> {
+  await runtime.getRun("a").cancel();
+  await errorOf(runtime.getRun("a").waitForCompletion());
+}
+
+describeModes(CALL_MODES, (mode, test) => {
+  for (const exclusive of [false, true]) {
+    const kind = exclusive ? "exclusive" : "concurrent";
+
+    test(`forks drop ${kind} updates that were cancelled before their first effect`, async () => {
+      const debits: number[] = [];
+      const workflow = account(exclusive, async (ctx, amount) => {
+        await ctx.sleep("1m");
+        return ctx.step("debit", () => debits.push(amount));
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      for (const amounts of [[1, 2], [3]]) {
+        for (const amount of amounts) await send(runtime, amount);
+        await cancel(runtime);
+        await runtime.getRun("a").fork();
+        await runtime.restart();
+        await runtime.sleep("5m");
+      }
+      expect(await outcome(runtime, 4)).toBe(1);
+      for (const amount of [1, 2, 3])
+        expect(await outcome(runtime, amount)).toBe("ERR_UPDATE_FAILED");
+      expect(debits).toEqual([4]);
+    });
+
+    test(`a fork does not start the step of a dropped ${kind} update`, async () => {
+      const debits: number[] = [];
+      const workflow = account(exclusive, (ctx, n) => ctx.step("debit", () => debits.push(n)));
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      await run.pause();
+      for (const amount of [1, 2]) await send(runtime, amount);
+      await cancel(runtime);
+      await run.fork();
+      await outcome(runtime, 3);
+      expect(debits).toEqual([3]);
+    });
+
+    test(`${kind} updates with a kept step go on, and a retry gets the result`, async () => {
+      const effects: string[] = [];
+      const workflow = account(exclusive, async (ctx, amount) => {
+        await ctx.step("debit", () => effects.push("debit"));
+        await ctx.sleep("1m");
+        await ctx.step("credit", () => effects.push("credit"));
+        return amount;
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      await send(runtime, 300);
+      await runtime.sleep("10s");
+      await cancel(runtime);
+      expect(await outcome(runtime, 300)).toBe("ERR_UPDATE_FAILED");
+      await run.fork();
+      expect(await outcome(runtime, 300)).toBe(300);
+      expect(effects).toEqual(["debit", "credit"]);
+    });
+  }
+
+  test("a dropped update that waited is neither called nor carried over", async () => {
+    const called: number[] = [];
+    const workflow = account(true, async (ctx, amount) => {
+      await ctx.scope("pay", (inner) => inner.step("debit", () => called.push(amount)));
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await run.signal("busy");
+    await send(runtime, 1);
+    await cancel(runtime);
+    await (await run.fork()).signal("renew");
+    await runtime.sleep("5m");
+    await outcome(runtime, 2);
+    expect(called).toEqual([2]);
+  });
+
+  test("a compensation that fails in an update fails the cancelled run", async () => {
+    const effects: string[] = [];
+    let isMended = false;
+    const compensate = (): void => {
+      if (!isMended) throw new Error("no refund");
+      effects.push("refund");
+    };
+    const workflow = account(false, (ctx, amount) =>
+      ctx.saga("pay", async (saga) => {
+        await saga.step("charge", () => effects.push("charge"), { ...ONCE, compensate });
+        await saga.sleep("1m");
+        return amount;
+      }),
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await send(runtime, 300);
+    await runtime.sleep("10s");
+    await cancel(runtime);
+    expect((await errorOf(run.waitForCompletion())).cause).toMatchObject({
+      code: "ERR_SAGA_FAILED",
+    });
+    expect((await run.describe()).status).toBe("failed");
+    expect(await outcome(runtime, 300)).toBe("ERR_UPDATE_FAILED");
+    isMended = true;
+    const cleaned = await run.fork();
+    expect((await errorOf(cleaned.waitForCompletion())).code).toBe("ERR_WORKFLOW_CANCELLED");
+    await cleaned.fork();
+    expect(await outcome(runtime, 300)).toBe(300);
+    expect(effects).toEqual(["charge", "refund", "charge"]);
+  });
+});
