@@ -136,6 +136,36 @@ test("under a steady stream of signals the run continues, and keeps their order"
   expect((await run.query("state")).booked).toEqual(upTo(100));
 });
 
+test.each([
+  { historyEventsMax: 100 },
+  { historyBytesMax: 8000 },
+  { historyEventsMax: 100, idleEviction: 100 },
+])("a backlog that fills the history (%o) is handled", async (limits) => {
+  await using runtime = await TestRuntime.open({ workflows: [account], ...limits });
+  const run = await runtime.startWorkflow(account, EMPTY);
+  const sent = await Promise.all(upTo(150).map((n) => run.signal("deposit", n).catch(codeOf)));
+  const accepted = sent.indexOf("ERR_HISTORY_LIMIT");
+  expect(accepted).toBeGreaterThan(50);
+  await runtime.sleep("5m");
+  expect((await run.query("state")).booked).toEqual(upTo(accepted));
+  const { status, runNumber } = await run.describe();
+  expect(status).toBe("running");
+  // Each continuation copies the backlog, so a run must handle several messages.
+  expect(runNumber).toBeLessThan(accepted / 6);
+});
+
+test("a run that only sleeps still fails at the limit, although it is out of memory", async () => {
+  const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => {
+    for (;;) await ctx.sleep("1h");
+  });
+  await using runtime = await TestRuntime.open({ workflows: [sleeper], historyEventsMax: 10 });
+  const run = await runtime.startWorkflow(sleeper);
+  const { cause } = await errorOf(run.waitForCompletion());
+  expect(cause).toMatchObject({ code: "ERR_HISTORY_LIMIT" });
+  // The timer that restored it, and its end.
+  expect((await run.describe()).historyLength).toBeLessThanOrEqual(12);
+});
+
 test("a signal handler that throws fails the run, and the next does not start", async () => {
   await using runtime = await TestRuntime.open({ workflows: [account] });
   const run = await runtime.startWorkflow(account, EMPTY);

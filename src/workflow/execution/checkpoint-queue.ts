@@ -151,8 +151,7 @@ export class Delivery {
       case "Signal":
       case "Update":
       case "Cancel":
-        this.#executor.consume(event);
-        this.#sent(event.seq, command);
+        this.#sent(event, command);
         return;
       case "Admit":
         this.#admitted(event);
@@ -291,9 +290,11 @@ export class Delivery {
   }
 
   /** Passes a signal, update or cancel to this run, or defers it for the run that it continues as. */
-  #sent(seq: number, command: Signal | Update | Cancel): void {
-    const { continuation } = this.#executor;
-    const place = { seq, behind: this.#lastSent };
+  #sent(event: RunEvent, command: Signal | Update | Cancel): void {
+    const { seq } = event;
+    const { continuation, historyBytes } = this.#executor;
+    this.#executor.consume(event);
+    const place = { seq, behind: this.#lastSent, bytes: event.historyBytes - historyBytes };
     this.#lastSent = seq;
     if (command.type === "Cancel") {
       if (!continuation.deferredCancel(place)) this.#cancel(command.reason);

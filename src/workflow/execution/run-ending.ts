@@ -273,6 +273,7 @@ export class Continuation {
   /**
    * True from half of a history limit. Messages that wait for an exclusive handler would be carried
    * over, so they lower the limit instead. Otherwise each run of a long backlog would handle one.
+   * They lower it to half at most: the run's own events may exceed it by their size.
    */
   get isSuggested(): boolean {
     const { consumedThrough, historyBytes, call, signals } = this.#executor;
@@ -281,7 +282,7 @@ export class Continuation {
     if (historyLimitStatus(size, call.historyLimits) === "fine") return false;
     const carried = signals.backlog(historyBytes * 2 >= historyBytesMax);
     const isHalf = (used: number, limit: number, kept: number): boolean =>
-      limit > 0 && (used - kept) * 2 >= limit - kept;
+      limit > 0 && (used - kept) * 2 >= Math.max(limit - kept, limit / 2);
     return (
       isHalf(size.historyLength, historyEventsMax, carried.historyLength) ||
       isHalf(historyBytes, historyBytesMax, carried.historyBytes)

@@ -22,6 +22,8 @@ export interface EventPosition {
   readonly seq: number;
   /** Seq of the one before it; -1 for the first. */
   readonly behind: number;
+  /** Its size in the history. */
+  readonly bytes?: number | undefined;
 }
 
 /** One signal or update that has been received. */

@@ -721,19 +721,37 @@ class HistoryCapacity {
     this.#large = new WeakSet();
   }
 
-  /** Returns null if a command of `addedBytes` fits into the run's history. */
-  fullFor(slot: RunSlot, type: Command["type"], addedBytes: number): FullHistory | null {
-    if (!GROWS.has(type)) return null;
+  /** Returns null if a command of `bytes` fits into the run's history. */
+  fullFor(slot: RunSlot, type: Command["type"], bytes: number): FullHistory | null {
+    // A timer may fire while its run is out of memory and its backlog unknown. So the next is checked.
+    if (!GROWS.has(type) && type !== "TimerSet") return null;
+    const addedBytes = type === "TimerSet" ? null : bytes;
     const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
     const size = { historyLength, historyBytes };
     const standing = historyLimitStatus(size, this.#limits, addedBytes);
     if (standing === "fine") return null;
     const found = { workflowId, ...this.#limits, ...size };
-    if (standing === "full") return found;
+    if (standing === "full" && !this.#fitsBesideBacklog(slot, addedBytes)) return found;
     if (!this.#large.has(slot)) {
       this.#large.add(slot);
       this.#logger.warn({ ...found, runNumber }, "the run's history has reached half of its limit");
     }
     return null;
+  }
+
+  /**
+   * Messages that wait for an exclusive handler must not take the room that handling them needs.
+   * Events that the function has not consumed may be such messages, up to the size of the limit.
+   */
+  #fitsBesideBacklog({ run, executor }: RunSlot, addedBytes: number | null): boolean {
+    const { historyEventsMax, historyBytesMax } = this.#limits;
+    const backlog = executor?.signals.backlog(true);
+    const length = (executor?.consumedThrough ?? -1) + 1 - (backlog?.historyLength ?? 0);
+    const bytes = (executor?.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
+    const size = {
+      historyLength: Math.max(length, run.historyLength - historyEventsMax),
+      historyBytes: Math.max(bytes, run.historyBytes - historyBytesMax),
+    };
+    return historyLimitStatus(size, this.#limits, addedBytes) !== "full";
   }
 }
