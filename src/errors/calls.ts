@@ -122,16 +122,25 @@ export class NoQuorumError extends RaftworkError {
   readonly code = "ERR_NO_QUORUM";
   readonly retryable = true;
 
-  /** `found` describes what the group failed to do in time, if known. `database` names the database that has the log, if one does. */
+  /**
+   * `found` describes what the group failed to do in time, if known. `database` names the database
+   * that has the log, if one does. `advice` replaces the question about the quorum.
+   */
   constructor({
     group,
     found = "has no leader that this node can reach",
     database,
-  }: { group: number; found?: string | undefined; database?: string | undefined }) {
+    advice,
+  }: {
+    group: number;
+    found?: string | undefined;
+    database?: string | undefined;
+    advice?: string | undefined;
+  }) {
     const question = database
       ? `is the database ${database} reachable and writable?`
       : "are a majority of its nodes running and connected?";
-    super(`Group ${group} ${found}; ${question}`);
+    super(`Group ${group} ${found}; ${advice ?? question}`);
   }
 }
 

@@ -16,7 +16,9 @@ test("an update that waits too long for the next run names the cause, and can be
   await run.signal("next");
   await expect(run.update("add")).rejects.toMatchObject({
     code: "ERR_NO_QUORUM",
-    message: expect.stringContaining("has a leader, but the run was not ready for"),
+    message: expect.stringMatching(
+      /has a leader, but the run was not ready for .*continueAsNew[^?]*$/,
+    ),
   });
   await runtime.sleep("1m");
   expect(await run.update("add")).toBe(1);

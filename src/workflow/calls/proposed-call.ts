@@ -147,7 +147,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     if (request?.type !== "Update" || host.leaderReplicaId === 0) return new NoQuorumError(log);
     // The leader refuses an update that it cannot validate yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
-    return new NoQuorumError({ group: log.group, found, database: log.database });
+    const advice =
+      "nothing was written. The run may be waiting for a handler before its continueAsNew, or for " +
+      "a node that has its workflow. Send the update again";
+    return new NoQuorumError({ group: log.group, found, advice });
   }
 
   ended(): void {
