@@ -423,6 +423,7 @@ export class WorkflowGroup {
       streams: () => this.calls.streams,
       childFork: (workflowId) => this.calls.childFork(workflowId),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
+      targetRun: (target) => host.machine.targetRun(target),
       checkSettlement: (...settlement) => this.calls.queries.checkSettlement(...settlement),
       steps: this.#stepDependencies(),
       listener,

@@ -1,5 +1,5 @@
-/** Goal: updates, queries and promises refuse what does not fit their schemas. Method: one node and three, in every mode. */
-import { defineWorkflow, query, update, ValidationError } from "raftwork";
+/** Goal: messages and promises refuse what does not fit their schemas. Method: one node and three, in every mode. */
+import { defineWorkflow, query, signal, update, ValidationError } from "raftwork";
 import { expect } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
@@ -48,7 +48,47 @@ const bidder = defineWorkflow({ name: "bidder", version: 1 }, async (ctx, id: st
   return refusal;
 });
 
+const till = defineWorkflow(
+  { name: "till", version: 1, signals: { add: signal(cents) } },
+  async (ctx) => ctx.waitForSignal("add"),
+);
+
+/** Sends an invalid, an undeclared and a valid signal to a run of `till`, without its definition. */
+const payer = defineWorkflow({ name: "payer", version: 1 }, async (ctx, way: string) => {
+  const workflowId = way;
+  const child = way === "child" ? await ctx.startChild("till", undefined, { workflowId }) : null;
+  if (way === "id") await ctx.startWorkflow(till, undefined, { workflowId });
+  const starting = way === "starting" ? ctx.startWorkflow(till, undefined, { workflowId }) : null;
+  const send = (name: string, payload: unknown): Promise<unknown> =>
+    way === "start"
+      ? ctx.startWorkflow(
+          "till" as never,
+          undefined as never,
+          { workflowId, signal: { name, payload } } as never,
+        )
+      : (child ?? ctx.getRun(workflowId)).signal(name, payload);
+  const sent = [send("add", "5"), send("typo", 5), send("add", 5)].map((one) =>
+    one.then(
+      () => "sent",
+      (error: { code: string }) => error.code,
+    ),
+  );
+  const outcomes = await Promise.all(sent);
+  await starting;
+  await child?.waitForCompletion();
+  return outcomes;
+});
+
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  test("a signal that a workflow sends by id or name is checked by its receiver's schema", async () => {
+    await using runtime = await openIn(mode, [till, payer]);
+    for (const way of ["id", "child", "start", "starting"]) {
+      const outcomes = await runtime.runWorkflow(payer, way);
+      expect(outcomes, way).toEqual(["ERR_VALIDATION_FAILED", "ERR_INVALID_ARGUMENT", "sent"]);
+      expect(await runtime.getRun(way).waitForCompletion(), way).toBe(500);
+    }
+  });
+
   test("an update that does not fit is refused, and validator and handler get the schema's output", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account, undefined, { workflowId: "ada" });

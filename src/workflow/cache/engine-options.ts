@@ -1,5 +1,7 @@
 /** Options, settings and listener of an engine. */
+
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
+import type { RunView, TargetRun } from "../../machine/run-view.ts";
 import type { Failure, Outcome } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
@@ -96,6 +98,8 @@ export interface EngineOptions
   readonly proposals: Proposals;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
+  /** Returns the run that a call would reach; undefined if there is none. */
+  readonly targetRun: (target: TargetRun) => RunView | undefined;
   readonly registry: Registry;
   readonly scheduler: Scheduler;
   /** Scheduler for background work. */

@@ -5,6 +5,7 @@
  */
 import { Buffer } from "node:buffer";
 import type { StepFn } from "../../api/context.ts";
+import type { AnyWorkflow } from "../../api/definition.ts";
 import type { StepQueue } from "../../api/queue.ts";
 import type { NewestWorkflows } from "../../api/start-request.ts";
 import type { ErrorCode } from "../../errors/base.ts";
@@ -14,6 +15,7 @@ import {
   UnknownCommandError,
 } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import type { RunView, TargetRun } from "../../machine/run-view.ts";
 import type {
   AttributesSet,
   ChildEnded,
@@ -32,6 +34,7 @@ import type { RowSource } from "../../model/state-rows.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
+import type { Registry } from "./registry.ts";
 import type { Scope } from "./scope.ts";
 
 /** Where the attempts of a step may run. */
@@ -78,6 +81,10 @@ export interface SendHost {
   readonly client: () => NewestWorkflows;
   /** Whether some node has this version of a workflow. */
   knowsWorkflow(name: string, version: number): boolean;
+  /** The definitions on this node. */
+  readonly registry: Pick<Registry, "get" | "newest">;
+  /** Returns the run that a call would reach; undefined if there is none. */
+  targetRun(target: TargetRun): RunView | undefined;
   /** Applies the schema of a promise to the value that is to settle it. */
   checkSettlement(promise: RunName & { readonly key: string }, outcome: Outcome): Promise<Outcome>;
 }
@@ -98,6 +105,11 @@ export interface SendWork {
   readonly retries?: boolean;
   /** Null unless it starts a child. */
   readonly child: ChildPolicy | null;
+  /** Set for a start: the id that the caller chose, and the workflow. */
+  readonly starts?: {
+    readonly workflowId: string | undefined;
+    readonly definition: AnyWorkflow | string;
+  };
   /** Returns a machine time at which the called run existed. @defaultValue any run with its number is called */
   readonly knownAt?: (() => number | undefined) | undefined;
   /** Builds the call on the leader. If it rejects, nothing is sent and the caller gets the error. */

@@ -41,6 +41,7 @@ import { decodePayload, encodeChecked, encodePayload } from "../../model/values/
 import { invariant, unreachable } from "../../util/assert.ts";
 import type { CopiedChild, Operation, SendHost, SendOrigin, SendWork } from "./operation.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
+import type { RegisteredWorkflow } from "./registry.ts";
 import { endingOf } from "./run-ending.ts";
 import { countedAs } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
@@ -265,7 +266,7 @@ function startWork(
         signalRequest(signal(), {
           call: `${field}.signal`,
           workflowName: found.workflow.name,
-          definition: details,
+          definition: details ?? host.registry.get(found.workflow.name, found.workflow.version),
           limitBytes: host.payloadBytesMax,
         }),
       payloadBytesMax: host.payloadBytesMax,
@@ -288,8 +289,9 @@ function startWork(
         : { runId: scheduledRunId(scheduled.seed, request, ids) }),
     };
   };
+  const starts = { workflowId: options.workflowId, definition };
   // A schedule reports the error and retries by itself.
-  return { type: "send", child, prepare, retries: scheduled === undefined };
+  return { type: "send", child, starts, prepare, retries: scheduled === undefined };
 }
 
 /**
@@ -380,17 +382,21 @@ class OtherRunHandle {
     const { signalId } = optionsObject("signal", options, { known: ["signalId"] });
     if (signalId !== undefined) assertWellFormed(signalId, "signal.signalId");
     const { definition } = this.#target;
-    const schema =
-      definition === null
-        ? undefined
-        : declaredSchema(name, {
-            workflowName: definition.name,
-            signals: definitionDetails(definition)?.signals ?? null,
-          });
+    const declared =
+      definition &&
+      declaredSchema(name, {
+        workflowName: definition.name,
+        signals: definitionDetails(definition)?.signals ?? null,
+      });
     const field = `signal ${JSON.stringify(name)}`;
     const { payloadBytesMax: limitBytes } = executor.settings;
     const given = encodedNow(payload ?? null, { field, limitBytes });
     const prepare = async ({ run, key, host }: SendOrigin): Promise<Signal> => {
+      const receiver = definition === null ? this.#receiver(host) : undefined;
+      const schema =
+        receiver === undefined
+          ? (declared ?? undefined)
+          : declaredSchema(name, { workflowName: receiver.name, signals: receiver.signals });
       const checked = await withValidated(
         { schema, field },
         decodePayload(given(), field),
@@ -419,6 +425,26 @@ class OtherRunHandle {
       return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason });
     };
     return this.#send("cancel", "cancel", prepare);
+  }
+
+  /**
+   * Returns the definition of the called run, if the leader has it. Only the leader looks, and the
+   * history records its verdict, so a replay does not depend on the receiver.
+   */
+  #receiver(host: SendHost): RegisteredWorkflow | undefined {
+    const { registry } = host;
+    const target = this.#ref();
+    const run = host.targetRun(target);
+    if (run?.status !== "running" && target.runNumber === null) {
+      // A start that the caller has not awaited is applied before the signal.
+      for (const { work } of this.#calls.executor.operations.pending()) {
+        if (work.type !== "send" || work.starts?.workflowId !== this.workflowId) continue;
+        const { definition } = work.starts;
+        if (typeof definition === "string") return registry.newest(definition);
+        return registry.get(definition.name, definition.version);
+      }
+    }
+    return run && registry.get(run.workflowName, run.workflowVersion);
   }
 
   #send(name: string, call: string, prepare: SendWork["prepare"]): Promise<void> {

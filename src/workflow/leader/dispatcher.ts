@@ -526,6 +526,7 @@ export interface DispatcherOptions extends StepCalls {
   readonly historyLimits: HistoryLimits;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
+  readonly targetRun: SendHost["targetRun"];
   readonly checkSettlement: SendHost["checkSettlement"];
   readonly runs: ActiveRunSource;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
