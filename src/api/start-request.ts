@@ -178,8 +178,8 @@ export interface NewestWorkflows {
 /** The client that a node's built-in workflows use. */
 export interface InnerClient extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
-  /** Returns a client whose starts inherit this metadata. */
-  inheriting(metadata: Metadata): InnerClient;
+  /** Returns a client whose starts inherit this metadata, and with `startsNoHandler` have no `onFailure`. */
+  inheriting(metadata: Metadata | undefined, startsNoHandler: boolean): InnerClient;
 }
 
 /** Parsed start options, unaffected by later changes to the caller's object. */

@@ -19,7 +19,7 @@ export interface FailureHandler {
 
 const FIELD = "RunStart.onFailure";
 
-/** Encodes a handler. Null marks a run that is a handler itself, and starts none. */
+/** Encodes a handler. Null marks the run of a handler and its descendants, which start none. */
 export function encodeFailureHandler(handler: FailureHandler | null): Uint8Array {
   const options = { field: FIELD, limitBytes: Infinity, ignoresTypes: true };
   return encodePayload({ [ON_FAILURE_KEY]: handler }, options);
@@ -41,6 +41,16 @@ export function decodeFailureHandler(payload: Uint8Array): FailureHandler | null
   };
 }
 
+/** True for the mark of a handler's run and its descendants. */
+export function isNoHandler(payload: Uint8Array): boolean {
+  return decodeFailureHandler(payload) === null;
+}
+
+/** Returns a definition whose runs have that mark, so that a failing handler cannot cause a loop. */
+export function withNoHandler<W extends object>(workflow: W): W {
+  return { ...workflow, onFailure: encodeFailureHandler(null) };
+}
+
 /**
  * Returns the handler of a continuation or a fork: that of its definition, if this node has it. The
  * successor of a handler's run has none.
@@ -49,6 +59,6 @@ export function nextFailureHandler(
   previous: Uint8Array | undefined,
   definition: { readonly onFailure?: Uint8Array | undefined } | undefined,
 ): Uint8Array | undefined {
-  const isHandler = previous !== undefined && decodeFailureHandler(previous) === null;
+  const isHandler = previous !== undefined && isNoHandler(previous);
   return isHandler || definition === undefined ? previous : definition.onFailure;
 }

@@ -83,6 +83,7 @@ import {
 } from "../errors/index.ts";
 import type { Outcome } from "../model/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
+import { withNoHandler } from "../model/failure-handler.ts";
 import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import {
@@ -116,6 +117,8 @@ export interface RunClientOptions {
   readonly interceptors?: readonly Interceptor[] | undefined;
   /** Metadata that all starts inherit. @defaultValue none */
   readonly metadata?: Metadata | undefined;
+  /** True in the steps of an `onFailure` run and its descendants. @defaultValue false */
+  readonly startsNoHandler?: boolean | undefined;
 }
 
 /** Starts, finds and manages runs through one node. */
@@ -150,7 +153,10 @@ export class RunClient implements WorkflowClient {
       found.type === "here"
         ? { workflow: found.workflow, input, bounds }
         : await prepareRemotely(found, input, { bounds, payloadBytesMax });
-    const request = await startRequest(prepared.workflow, prepared.input, {
+    // A schedule serves many callers.
+    const isMarked = this.#options.startsNoHandler && found.workflow.name !== SCHEDULE_WORKFLOW;
+    const started = isMarked ? withNoHandler(prepared.workflow) : prepared.workflow;
+    const request = await startRequest(started, prepared.input, {
       choices,
       signal,
       payloadBytesMax,
@@ -274,8 +280,8 @@ export class RunClient implements WorkflowClient {
   }
 
   /** @internal Returns a client whose starts inherit `metadata`, with the same added properties. */
-  inheriting(metadata: Metadata): RunClient {
-    return Object.assign(new RunClient({ ...this.#options, metadata }), this);
+  inheriting(metadata: Metadata | undefined, startsNoHandler: boolean): RunClient {
+    return Object.assign(new RunClient({ ...this.#options, metadata, startsNoHandler }), this);
   }
 
   /** @internal Returns a handle on the run that a request addresses. It needs no types. */

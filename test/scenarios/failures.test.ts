@@ -163,6 +163,47 @@ test("a handler starts no handler, also after it has continued or been forked", 
   expect(await runtime.countRuns({ workflowName: "broken", status: "failed" })).toBe(2);
 });
 
+test("the runs that a handler starts, and their descendants, start no handler", async () => {
+  const relay = defineWorkflow<string[], void>({ name: "relay", version: 1 }, async (ctx, ways) => {
+    const [way, ...rest] = ways;
+    const [next, input] = rest.length === 0 ? ["order", "continues"] : ["relay", rest];
+    if (way === "child") await ctx.runChild(next, input).catch(() => {});
+    else if (way === "start") await ctx.startWorkflow(relay, rest);
+    else
+      await ctx.step("start", async ({ client }) => void (await client.startWorkflow(next, input)));
+  });
+  const graph = defineGraph<object, { call: undefined }>({
+    name: "graph",
+    version: 1,
+    start: "call",
+    nodes: {
+      call: async ({ client }) => {
+        await client.startWorkflow(order, "throws");
+        return {};
+      },
+    },
+  });
+  const handler = defineWorkflow({ name: "handler", version: 1 }, async (ctx, _: RunFailure) => {
+    for (const ways of [["child"], ["step"], ["start", "step", "child"]])
+      await ctx.runChild(relay, ways);
+    await ctx.runChild(graph, { initialState: {}, metadata: { shown: "yes" } });
+    await ctx.step("schedule", async ({ client }) => {
+      await client.schedule(order, { scheduleId: "s", every: "1d", input: "throws" });
+    });
+  });
+  const first = defineWorkflow({ name: "first", version: 1, onFailure: handler }, async (ctx) =>
+    ctx.sleep("1d"),
+  );
+  const workflows = [first, handler, relay, graph, order, report];
+  await using runtime = await TestRuntime.open({ workflows });
+  await (await runtime.startWorkflow(first)).terminate();
+  expect(await reportsIn(runtime)).toEqual([]);
+  expect(await runtime.countRuns({ workflowName: "order", status: "failed" })).toBe(4);
+  // A schedule does not belong to its creator.
+  await runtime.getSchedule("s").trigger();
+  expect(await reportsIn(runtime)).toHaveLength(1);
+});
+
 test("a handler waits for its definition and in its queue, and has its own timeout", async () => {
   const queue = defineQueue({ name: "alerts", concurrency: 1 });
   const slow = defineWorkflow(

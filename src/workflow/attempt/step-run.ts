@@ -132,8 +132,9 @@ export class StepRun implements StepContext {
 
   get client(): WorkflowClient {
     const client = this.#options.node.calls.client();
-    const own = this.#options.slot.metadata?.own;
-    return own === undefined ? client : (this.#parts.client ??= client.inheriting(own));
+    const { metadata } = this.#options.slot;
+    if (metadata === undefined) return client;
+    return (this.#parts.client ??= client.inheriting(metadata.own, metadata.startsNoHandler));
   }
 
   get abortSignal(): AbortSignal {

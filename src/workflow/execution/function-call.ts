@@ -14,6 +14,7 @@ import { withOrderAdvice } from "../../api/parameter-order.ts";
 import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
 import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/command.ts";
 import { isInstance } from "../../model/failure.ts";
+import { isNoHandler } from "../../model/failure-handler.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { RunAttributes } from "./attributes.ts";
@@ -39,17 +40,19 @@ export const NO_MORE_SIGNALS_KEY = "signal#0";
 const NO_LIMITS: HistoryLimits = { historyEventsMax: 0, historyBytesMax: 0 };
 const NO_SEEDS: readonly EarlierSeed[] = [];
 
-/** The metadata of a run that has some. */
+/** What a run passes on to its steps and to the runs that it starts, if anything. */
 export interface RunMetadata {
   /** The metadata of its start, which other runs inherit. */
   readonly own: Metadata | undefined;
   /** The metadata that its code reads. In a graph it includes that of the input. */
   readonly shown: Metadata;
+  /** True for an `onFailure` run and its descendants. */
+  readonly startsNoHandler: boolean;
 }
 
 /** The function of one run on this node. */
 export class FunctionCall {
-  /** Set when the function is called; undefined if the run has no metadata. */
+  /** Set when the function is called; undefined if the run has nothing to pass on. */
   metadata: RunMetadata | undefined = undefined;
   readonly #executor: RunExecutor;
   readonly #fn: AnyWorkflowFn;
@@ -186,9 +189,10 @@ export class FunctionCall {
     const input = decodePayload(start.input, "input");
     this.#isCalled = true;
     if (start.trace !== undefined) this.#executor.traced(start.trace);
-    if (start.metadata !== undefined) {
-      const own = decodeMetadata(start.metadata);
-      this.#executor.setMetadata({ own, shown: own });
+    const startsNoHandler = start.onFailure !== undefined && isNoHandler(start.onFailure);
+    if (start.metadata !== undefined || startsNoHandler) {
+      const shown = decodeMetadata(start.metadata);
+      this.#executor.setMetadata({ own: start.metadata && shown, shown, startsNoHandler });
     }
     // An async function does not throw synchronously, and its promise is native.
     this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);

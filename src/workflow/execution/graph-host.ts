@@ -118,8 +118,9 @@ export class GraphHost {
   /** Shows the metadata of the graph's input over that of the run. */
   showMetadata(metadata: Metadata): void {
     if (Object.keys(metadata).length === 0) return;
-    const own = this.#executor.call.metadata?.own;
-    this.#executor.setMetadata({ own, shown: Object.freeze({ ...own, ...metadata }) });
+    const { own, startsNoHandler = false } = this.#executor.call.metadata ?? {};
+    const shown = Object.freeze({ ...own, ...metadata });
+    this.#executor.setMetadata({ own, shown, startsNoHandler });
   }
 
   /** Continues the graph as a new run, and returns the error that ends the function. @throws {PayloadTooLargeError} */

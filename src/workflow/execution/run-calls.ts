@@ -34,6 +34,7 @@ import {
   type Sent,
   type Signal,
 } from "../../model/command.ts";
+import { withNoHandler } from "../../model/failure-handler.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { RULES_1_LEVEL, rulesAt } from "../../model/replay-rules.ts";
@@ -254,12 +255,14 @@ function startWork(
   const details = typeof definition === "string" ? undefined : detailsOf(definition, field);
   if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
   const { payloadBytesMax: limitBytes } = executor.settings;
-  const choices = startChoices(options, limitBytes, executor.call.metadata?.own);
+  const inherited = executor.call.metadata;
+  const choices = startChoices(options, limitBytes, inherited?.own);
   const given = encodedNow(input, { field: "input", limitBytes });
   const signal = signalNow(options.signal, { field, limitBytes });
   const prepare = async ({ run, key, host, knownLevel }: SendOrigin): Promise<RunStart> => {
     const found = await startable({ definition, details, input: given }, host);
-    const request = await startRequest(found.workflow, found.input, {
+    const workflow = inherited?.startsNoHandler ? withNoHandler(found.workflow) : found.workflow;
+    const request = await startRequest(workflow, found.input, {
       choices,
       signal:
         signal &&
