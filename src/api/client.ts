@@ -86,7 +86,7 @@ export interface WorkflowClient extends ScheduleCalls {
   ): Promise<OutputOf<Named<W>>>;
   /**
    * Sends an update to the run with this workflow id and returns the handler's result. Starts a run first if there is none or it has
-   * ended. Concurrent calls start only one run.
+   * ended. Concurrent calls start only one run. An `updateId` in `start` makes the call idempotent.
    * @throws the same errors as `startWorkflow` and `run.update`.
    *
    * @example

@@ -60,11 +60,14 @@ export function messageInput(
 ): Uint8Array {
   assertWellFormed(name, `${call}: name`);
   const field = `input of ${call} ${JSON.stringify(name)}`;
-  if (given.length > 1) {
-    const expected = "one value at most; put several into an object";
-    throw new InvalidArgumentError({ field, expected, found: `${given.length} values` });
-  }
-  return encodeChecked(given[0], { field, limitBytes }).payload;
+  return encodeChecked(onlyInput(given, field), { field, limitBytes }).payload;
+}
+
+/** Returns the input of a query or an update. @throws {InvalidArgumentError} if there are several. */
+export function onlyInput(inputs: readonly unknown[], field: string): unknown {
+  if (inputs.length <= 1) return inputs[0];
+  const expected = "one value at most; put several into an object";
+  throw new InvalidArgumentError({ field, expected, found: `${inputs.length} values` });
 }
 
 /**

@@ -92,6 +92,11 @@ export interface SignalOfStart<S extends Signals> {
 export type StartWithUpdate<Input> = Omit<StartOptions, "version" | "workflowId"> &
   CallOptions & {
     readonly workflowId: string;
+    /**
+     * Deduplication id of the update, as for `startUpdate`. A repeated call gets the first result
+     * and starts no run. @defaultValue a new one for each call
+     */
+    readonly updateId?: string | undefined;
   } & ([Input] extends [void]
     ? { readonly input?: undefined }
     : undefined extends Input

@@ -29,7 +29,7 @@ import type {
 } from "../api/description.ts";
 import { collectMetadata, type Interceptor } from "../api/interceptors.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
-import { type SignalInput, signalRequest } from "../api/message-requests.ts";
+import { onlyInput, type SignalInput, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -79,6 +79,7 @@ import {
   RunEndedError,
   UpdateFailedError,
   WaitTimeoutError,
+  WorkflowIdConflictError,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
 import type { Outcome } from "../model/command.ts";
@@ -197,23 +198,27 @@ export class RunClient implements WorkflowClient {
     start: StartWithUpdate<InputOf<W>>,
     ...update: [name: K, ...input: InputOfFn<FnNamed<UpdatesOf<W>, K>>]
   ): Promise<AnswerOfFn<FnNamed<UpdatesOf<W>, K>>> {
-    const [name, ...input] = update;
+    const [name, ...inputs] = update;
     assertWellFormed(name, "updateWithStart: name");
     if ((start as Partial<typeof start> | undefined)?.workflowId === undefined) {
       const expected = "a workflowId, which identifies the run";
       const found = describeValue(start);
       throw new InvalidArgumentError({ field: "updateWithStart: start", expected, found });
     }
-    const { input: startInput, ...options } = start;
-    const args = [startInput, { ifClosed: "startNew", ...options }];
+    const input = onlyInput(inputs, `input of update ${JSON.stringify(name)}`);
+    const { input: startInput, updateId, ...options } = start;
+    if (updateId !== undefined) assertWellFormed(updateId, "updateWithStart.updateId");
     const { callTimeout, abortSignal } = options;
     const accepted = await startAndUpdate({
-      start: async () => {
+      start: async (changes) => {
+        const args = [startInput, { ifClosed: "startNew", ...options, ...changes }];
         const run: unknown = await this.startWorkflow(workflow, ...(args as never));
         return run as RunHandle;
       },
       name,
-      options: { input: input[0], callTimeout, abortSignal },
+      options: { input, updateId, callTimeout, abortSignal },
+      // A debounced start cannot return an ended run.
+      asksEndedRun: updateId !== undefined && options.debounce === undefined,
     });
     return (await accepted.result({ abortSignal })) as AnswerOfFn<FnNamed<UpdatesOf<W>, K>>;
   }
@@ -569,14 +574,25 @@ const END_WAIT_MS = 10_000;
 /** An update and the way to get its target run. */
 interface UpdateWithStart {
   /** Returns the existing run or starts a new one. */
-  readonly start: () => Promise<RunHandle>;
+  readonly start: (changes?: Pick<StartOptions, "ifClosed">) => Promise<RunHandle>;
   readonly name: string;
   readonly options: StartUpdateOptions;
+  /** Sends the update to an ended run first, which may have accepted its id. @defaultValue false */
+  readonly asksEndedRun?: boolean;
 }
 
 /** Resolves when a run has accepted the update. @throws {RunEndedError} if `STARTS_MAX` runs in a row ended first. */
 async function startAndUpdate(update: UpdateWithStart): Promise<UpdateHandle> {
-  const { start, name, options } = update;
+  const { start, name, options, asksEndedRun } = update;
+  if (asksEndedRun) {
+    try {
+      return await (await start({ ifClosed: "useExisting" })).startUpdate(name, options);
+    } catch (error) {
+      // The update is new, or the ended run is of another workflow.
+      if (!(error instanceof RunEndedError || error instanceof WorkflowIdConflictError))
+        throw error;
+    }
+  }
   for (let left = STARTS_MAX - 1; ; left -= 1) {
     const run = await start();
     try {

@@ -213,6 +213,34 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect((await runtime.listRuns()).runs).toHaveLength(2);
   });
 
+  test("update-with-start with an updateId is applied once, and a repetition starts no run", async () => {
+    await using runtime = await openIn(mode, [hall]);
+    const book = (updateId: string): Promise<number> =>
+      runtime.updateWithStart(hall, { workflowId: "hall", updateId }, "book", "Ada");
+    expect(await Promise.all([book("a"), book("a")])).toEqual([1, 1]);
+    expect([await book("b"), await book("a")]).toEqual([2, 1]);
+    await runtime.getRun("hall").terminate();
+    expect(await book("b")).toBe(2);
+    expect(await runtime.countRuns()).toBe(1);
+    expect([await book("c"), await book("b")]).toEqual([1, 2]);
+    expect(await runtime.getRun(hall, "hall").query("guests")).toEqual(["Ada"]);
+  });
+
+  test("update-with-start refuses a second input and an invalid updateId before it starts a run", async () => {
+    await using runtime = await openIn(mode, [hall]);
+    const inputs = ["Ada", { updateId: "a" }] as unknown as [string];
+    const surplus = runtime.updateWithStart(hall, { workflowId: "hall" }, "book", ...inputs);
+    expect((await errorOf(surplus)).message).toContain("one value at most");
+    const empty = runtime.updateWithStart(
+      hall,
+      { workflowId: "hall", updateId: "" },
+      "book",
+      "Ada",
+    );
+    expect(await errorOf(empty)).toMatchObject({ field: "updateWithStart.updateId" });
+    expect(await runtime.countRuns()).toBe(0);
+  });
+
   test("scenario 83: a run that updates itself from a step sees the change", async () => {
     let open = (): Promise<unknown> => Promise.reject(new Error("not open"));
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
