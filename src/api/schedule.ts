@@ -60,7 +60,10 @@ export type ScheduleOptions<Input> = ScheduleChoices & {
       ? { input?: Input }
       : { input: Input });
 
-/** Changes to a schedule. Omitted options are unchanged; null resets an option to its default. */
+/**
+ * Changes to a schedule. Omitted options are unchanged; null resets an option to its default.
+ * `start` is replaced as a whole, except that its `metadata` stays unless it is named.
+ */
 export type ScheduleChanges<Input = unknown> = {
   [K in keyof ScheduleChoices]?: ScheduleChoices[K] | null;
 } & { input?: Input | undefined };

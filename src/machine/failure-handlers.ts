@@ -13,7 +13,7 @@ import { encodeOutbox, outboxKey } from "../model/run-links.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
-import { activeStart } from "./run-events.ts";
+import { activeStart, lastStart } from "./run-events.ts";
 
 /** The replay rules that every member with handlers has. */
 const HANDLER_RULES = 2;
@@ -46,7 +46,7 @@ export function enqueueFailureHandler(
     historyBytesMax: ended.historyBytesMax,
     rules: Math.max(ended.rules ?? 0, HANDLER_RULES),
     place: queue === null ? undefined : { queue, key: "", priority: 0 },
-    metadata: ended.metadata,
+    metadata: lastStart(run, changes).metadata,
     onFailure: encodeFailureHandler(null),
   };
   changes.putReadable(outboxKey(run, `$${start.workflowId}`), encodeOutbox(start));

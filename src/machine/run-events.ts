@@ -74,10 +74,27 @@ export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges
 
 /** Reads the first event of an active run. */
 export function activeStart(run: MachineRun, changes: BatchChanges): RunStart {
-  const row = run.tail?.row(0) ?? changes.get(historyKey(run, 0));
-  const start = row && decodeCommand(decodeHistoryRecord(row).command, { group: 0, index: 0 });
+  const start = commandAt(run, 0, changes);
   invariant(start?.type === "RunStart", () => `the start of ${run.workflowId} is missing`);
   return start;
+}
+
+/** Reads the start whose input and metadata an active run has: the last that joined it by debounce. */
+export function lastStart(run: MachineRun, changes: BatchChanges): RunStart {
+  let last = activeStart(run, changes);
+  if (last.forkedFrom !== undefined) return last;
+  for (let seq = 1; seq <= run.lastSeq; seq += 1) {
+    const command = commandAt(run, seq, changes);
+    // No start joins a run whose function has been called.
+    if (command?.type === "Checkpoint") break;
+    if (command?.type === "RunStart") last = command;
+  }
+  return last;
+}
+
+function commandAt(run: MachineRun, seq: number, changes: BatchChanges): Command | undefined {
+  const row = run.tail?.row(seq) ?? changes.get(historyKey(run, seq));
+  return row && decodeCommand(decodeHistoryRecord(row).command, { group: 0, index: 0 });
 }
 
 function newTail(run: MachineRun, changes: BatchChanges): RowTail {

@@ -204,7 +204,7 @@ function replace(workflowId: string, changes: BatchChanges): void {
   endRun(run, entryOf(command, changes.machineTime), "terminated", changes);
 }
 
-// Debounce: a start that finds its run still waiting replaces the input and restarts the wait.
+// Debounce: a start that finds its run still waiting replaces input and metadata, and restarts the wait.
 
 /** Joins a later start to a waiting run. Returns null if no run is waiting or the start is not debounced. */
 function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult["outcome"] | null {
@@ -237,7 +237,7 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
 /** Continues a waiting run as new with a later start, whose input was checked for another version. Its messages and handles follow. */
 function changeVersion(
   run: MachineRun,
-  { attributes, memo, metadata, parent, scheduledTime }: RunStart,
+  { attributes, memo, parent, scheduledTime }: RunStart,
   joining: RunStart,
   changes: BatchChanges,
 ): void {
@@ -246,7 +246,6 @@ function changeVersion(
     ...joining,
     attributes,
     memo,
-    metadata,
     parent: run.is("hasParent") ? parent : undefined,
     scheduledTime,
     signal: undefined,

@@ -300,6 +300,12 @@ function changedBy(changes: ScheduleChanges, before: ScheduleSpec): ScheduleInpu
     const change = changes[name];
     if (change !== undefined) choices[name] = change ?? undefined;
   }
+  // Runs must not lose their tenant by a change of another option. Other types are refused later.
+  const start = changes.start ?? {};
+  if (changes.start !== undefined && typeof start === "object" && !Array.isArray(start)) {
+    const { metadata = before.start[METADATA_KEY] } = start;
+    choices["start"] = { ...start, metadata };
+  }
   const { workflowName } = before;
   const input = Object.hasOwn(changes, "input") ? changes.input : before.input;
   return { workflowName, input, choices };

@@ -1,6 +1,12 @@
 /** Goal: metadata reaches every run and step that it should, and interceptors wrap every attempt. Method: one node and three, in every mode. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { defineGraph, defineWorkflow, type Interceptor, type Metadata } from "raftwork";
+import {
+  defineGraph,
+  defineWorkflow,
+  type Interceptor,
+  type Metadata,
+  type RunFailure,
+} from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
@@ -59,7 +65,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect((await plain.describe()).metadata).toEqual({});
   });
 
-  test("a debounced run keeps its first metadata, also in another version", async () => {
+  test("a debounced run has the metadata of its last input, also in another version", async () => {
     const newer = defineWorkflow({ name: "leaf", version: 2 }, async (ctx) => ctx.metadata);
     await using runtime = await openIn(mode, [leaf, newer]);
     const options = { workflowId: "one", debounce: { wait: "1m" } } as const;
@@ -68,7 +74,40 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       ...options,
       metadata: { user: "last" },
     });
-    expect(await run.waitForCompletion()).toEqual({ user: "first" });
+    expect(await run.waitForCompletion()).toEqual({ user: "last" });
+  });
+
+  test("the metadata of a debounced input reaches its continuation, handler and fork", async () => {
+    const handler = defineWorkflow(
+      { name: "handler", version: 1 },
+      async (ctx, _: RunFailure) => ctx.metadata,
+    );
+    const sync = defineWorkflow<boolean, Metadata>(
+      { name: "sync", version: 1, onFailure: handler },
+      async (ctx, continues) => (continues ? ctx.continueAsNew(false) : ctx.metadata),
+    );
+    await using runtime = await openIn(mode, [sync, handler]);
+    const merged = async (workflowId: string, continues: boolean, metadata: Metadata) => {
+      const options = { workflowId, debounce: { wait: "1m" } } as const;
+      const signal = { name: "between" };
+      await runtime.startWorkflow(sync, false, {
+        ...options,
+        signal,
+        metadata: { tenant: "a", user: "a" },
+      });
+      return runtime.startWorkflow(sync, continues, { ...options, metadata });
+    };
+    const last = { tenant: "b" };
+    const plain = await merged("plain", false, last);
+    expect(await plain.waitForCompletion()).toEqual(last);
+    expect((await plain.describe()).metadata).toEqual(last);
+    expect(await (await plain.fork({ from: 0 })).waitForCompletion()).toEqual(last);
+    expect(await (await merged("continued", true, last)).waitForCompletion()).toEqual(last);
+    expect(await (await merged("none", true, {})).waitForCompletion()).toEqual({});
+    await (await merged("terminated", false, last)).terminate();
+    await runtime.sleep("20s");
+    const { runs } = await runtime.listRuns({ workflowName: "handler" });
+    expect(await runtime.getRun(runs[0]?.workflowId ?? "").waitForCompletion()).toEqual(last);
   });
 
   test("a schedule gives its runs the metadata of its start, and only that", async () => {
@@ -85,9 +124,13 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       }),
     );
     await schedule.update({ every: "2d" });
+    await schedule.update({ start: null });
+    await schedule.update({ start: { runTimeout: "1h" } });
     expect((await schedule.describe()).metadata).toEqual({ user: "cron" });
     expect(await (await schedule.trigger()).waitForCompletion()).toEqual({ user: "cron" });
     expect([...wrapped]).toEqual(["leaf"]);
+    await schedule.update({ start: { metadata: {} } });
+    expect((await schedule.describe()).metadata).toEqual({});
   });
 
   test("a graph shows its input's metadata over the run's, and passes on the run's", async () => {

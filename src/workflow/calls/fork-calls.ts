@@ -363,11 +363,11 @@ async function historyOf(
     if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
     for (const event of page.events) {
       const { command } = event;
-      // Each start that arrived before the function was called replaced the input and the trace.
+      // Each start that arrived before the function was called replaced input, metadata and trace.
       if (command.type === "RunStart") {
         const first: RunStart = start ?? command;
-        const { trace } = first.forkedFrom === undefined ? command : first;
-        start = { ...first, input: command.input, trace };
+        const { metadata, trace } = first.forkedFrom === undefined ? command : first;
+        start = { ...first, input: command.input, metadata, trace };
       }
       events.push(summarize(event));
     }

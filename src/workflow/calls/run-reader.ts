@@ -13,6 +13,7 @@ import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
+import type { RunStart } from "../../model/command.ts";
 import {
   type Command,
   INHERITED_CHILD_PREFIX,
@@ -166,11 +167,14 @@ export class RunReader {
     const isRunning = run.status === "running";
     const variables = new Map<string, { payload: Uint8Array; count: number }>();
     let start: Command | undefined;
+    let lastStart: RunStart | undefined;
     for await (const events of this.#eventsOf(run, run.firstSeq)) {
       for (const event of events) {
         visit?.(event);
         const { command } = event;
         start ??= command;
+        // A debounced start replaces the metadata, except that of a fork.
+        if (command.type === "RunStart" && lastStart?.forkedFrom === undefined) lastStart = command;
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
           noteVariable(variables, command.key, command.outcome.payload);
         }
@@ -189,7 +193,7 @@ export class RunReader {
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, initial?.attributes ?? null),
       memo: initial?.memo ?? null,
-      metadata: decodeMetadata(initial?.metadata),
+      metadata: decodeMetadata(lastStart?.metadata),
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
     };

@@ -155,9 +155,9 @@ export class FunctionCall {
   /** Handles a RunStart event. With a start delay or a queue the function is called later, with the input of the last start until then. */
   started(start: RunStart): void {
     if (this.#start !== null) {
-      // A fork keeps its trace and its input: the last one of the original run, or the one that the caller passed.
-      const { input, trace } = this.#start.forkedFrom === undefined ? start : this.#start;
-      this.#start = { ...this.#start, input, trace };
+      // A fork keeps its trace, metadata and input: the last one of the original run, or the one that the caller passed.
+      const { input, metadata, trace } = this.#start.forkedFrom === undefined ? start : this.#start;
+      this.#start = { ...this.#start, input, metadata, trace };
       return;
     }
     this.#start = start;

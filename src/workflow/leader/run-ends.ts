@@ -7,6 +7,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { encodeMetadata } from "../../api/metadata.ts";
 import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -250,7 +251,7 @@ class NextStarts {
    * @throws {PayloadTooLargeError} if the input, attributes and memo together are too large.
    */
   of(
-    { run, runId }: RunSlot,
+    { run, runId, metadata }: RunSlot,
     ending: ContinuedEnding,
     knownLevel: number,
   ): RunStart | Promise<RunStart> {
@@ -290,7 +291,8 @@ class NextStarts {
         runTimeoutMs,
         attributes,
         memo,
-        metadata: first.metadata,
+        // A debounced start may have replaced that of the first.
+        metadata: encodeMetadata(metadata?.own),
         onFailure: nextFailureHandler(first.onFailure, definition),
         retentionMs,
         scheduledTime,
