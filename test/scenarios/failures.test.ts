@@ -164,7 +164,7 @@ test("a handler starts no handler, also after it has continued or been forked", 
 });
 
 test("the runs that a handler starts, and their descendants, start no handler", async () => {
-  const relay = defineWorkflow<string[], void>({ name: "relay", version: 1 }, async (ctx, ways) => {
+  const relay = defineWorkflow<string[]>({ name: "relay", version: 1 }, async (ctx, ways) => {
     const [way, ...rest] = ways;
     const [next, input] = rest.length === 0 ? ["order", "continues"] : ["relay", rest];
     if (way === "child") await ctx.runChild(next, input).catch(() => {});
@@ -183,14 +183,17 @@ test("the runs that a handler starts, and their descendants, start no handler", 
       },
     },
   });
-  const handler = defineWorkflow({ name: "handler", version: 1 }, async (ctx, _: RunFailure) => {
-    for (const ways of [["child"], ["step"], ["start", "step", "child"]])
-      await ctx.runChild(relay, ways);
-    await ctx.runChild(graph, { initialState: {}, metadata: { shown: "yes" } });
-    await ctx.step("schedule", async ({ client }) => {
-      await client.schedule(order, { scheduleId: "s", every: "1d", input: "throws" });
-    });
-  });
+  const handler = defineWorkflow(
+    { name: "handler", version: 1 },
+    async (ctx, _failure: RunFailure) => {
+      for (const ways of [["child"], ["step"], ["start", "step", "child"]])
+        await ctx.runChild(relay, ways);
+      await ctx.runChild(graph, { initialState: {}, metadata: { shown: "yes" } });
+      await ctx.step("schedule", async ({ client }) => {
+        await client.schedule(order, { scheduleId: "s", every: "1d", input: "throws" });
+      });
+    },
+  );
   const first = defineWorkflow({ name: "first", version: 1, onFailure: handler }, async (ctx) =>
     ctx.sleep("1d"),
   );

@@ -80,7 +80,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
   test("the metadata of a debounced input reaches its continuation, handler and fork", async () => {
     const handler = defineWorkflow(
       { name: "handler", version: 1 },
-      async (ctx, _: RunFailure) => ctx.metadata,
+      async (ctx, _failure: RunFailure) => ctx.metadata,
     );
     const sync = defineWorkflow<boolean, Metadata>(
       { name: "sync", version: 1, onFailure: handler },

@@ -61,11 +61,7 @@ const payer = defineWorkflow({ name: "payer", version: 1 }, async (ctx, way: str
   const starting = way === "starting" ? ctx.startWorkflow(till, undefined, { workflowId }) : null;
   const send = (name: string, payload: unknown): Promise<unknown> =>
     way === "start"
-      ? ctx.startWorkflow(
-          "till" as never,
-          undefined as never,
-          { workflowId, signal: { name, payload } } as never,
-        )
+      ? ctx.startWorkflow("till" as never, undefined, { workflowId, signal: { name, payload } })
       : (child ?? ctx.getRun(workflowId)).signal(name, payload);
   const sent = [send("add", "5"), send("typo", 5), send("add", 5)].map((one) =>
     one.then(
