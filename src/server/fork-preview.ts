@@ -16,7 +16,7 @@ import { causeId, checkCauseVisible } from "./cause-routes.ts";
 import { runSelection } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import { forkBody } from "./run-calls.ts";
-import { Children } from "./run-family.ts";
+import { Children, parentOf } from "./run-family.ts";
 import { targetOf } from "./run-reads.ts";
 import type { ServedNode } from "./served-node.ts";
 import { decodeInput } from "./values.ts";
@@ -170,19 +170,40 @@ class Preview {
       if (!this.hasCapacity()) return;
       await node.pause();
       const child = await family.find(run, key);
-      if (child === undefined) continue;
+      if (child === undefined) {
+        this.#isComplete = false;
+        continue;
+      }
       // An open child is adopted as it is now (machine/adoption.ts).
-      const newest = reader.findRun(child.workflowId) ?? child;
+      const latest = reader.findRun(child.workflowId);
+      if (latest === undefined) this.#isComplete = false;
+      const newest = latest && parentOf(node, latest)?.key === key ? latest : child;
       const { status } = newest;
-      if (restarted.has(key)) await this.#addChild(child, FORK_FROM_START);
+      if (restarted.has(key)) await this.#addRestart(newest, family.firstRunNumber(key));
       else if (request.children === "resume") {
         if (status !== "running" && status !== "completed")
           await this.#addChild(newest, DEFAULT_FORK);
       } else if (status === "terminated" || status === "cancelled") {
         this.#count(run, key);
-        await this.#addChild(newest, FORK_FROM_START);
+        await this.#addRestart(newest, family.firstRunNumber(key));
       }
     }
+  }
+
+  /** Adds a child that starts over: its last run, and the runs that this one continues. */
+  async #addRestart(last: RunView, firstRunNumber: number): Promise<void> {
+    const { workflowId } = last;
+    const runs = [last];
+    for (let number = last.runNumber - 1; number >= firstRunNumber; number -= 1) {
+      await this.#node.pause();
+      const run = this.#node.core.group.reader.findRun(workflowId, number);
+      if (run === undefined) this.#isComplete = false;
+      if (run === undefined || runs.length > RUNS_MAX) break;
+      if (run.status === "continuedAsNew") runs.unshift(run);
+      // A fork has the steps of its source in its own history.
+      else if (run.forkedTo?.workflowId !== workflowId) break;
+    }
+    for (const run of runs) if (this.hasCapacity()) await this.#addChild(run, FORK_FROM_START);
   }
 
   /** A child whose fork is refused repeats nothing: its parent receives its error. */

@@ -95,6 +95,11 @@ export class Children {
     return child && (await this.#find(run, child));
   }
 
+  /** Returns the number of the first run of that child. */
+  firstRunNumber(key: string): number {
+    return this.#children.get(key)?.runNumber ?? 1;
+  }
+
   /** Returns the child's last run; undefined if it is no longer stored. */
   async #find(run: RunView, child: Child): Promise<RunView | undefined> {
     const { end, openId, runNumber, startedAt } = child;
@@ -105,8 +110,12 @@ export class Children {
     const { machine } = this.#node.core.group.reader.state;
     if (openId !== undefined) return machine.findRun(openId);
     const first = machine.findRun(workflowId, runNumber);
-    // Run numbers restart when all runs of an id have been removed.
-    if (first?.startedAt !== startedAt) return undefined;
+    if (first === undefined) return undefined;
+    // Run numbers restart when all runs of an id have been removed. An event that a fork has kept
+    // has the time of the fork.
+    const parent = first.startedAt < (startedAt ?? 0) ? parentOf(this.#node, first) : undefined;
+    const isKept = parent?.workflowId === run.workflowId && parent.key === child.key;
+    if (first.startedAt !== startedAt && !isKept) return undefined;
     // A fork restarts a child that was ended together with the original parent.
     const isRestarted = end !== undefined && end.status !== first.status;
     if (first.status !== "continuedAsNew" && !isRestarted) return first;

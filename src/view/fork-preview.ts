@@ -17,7 +17,7 @@ export interface ForkPreviewAnswer {
   readonly runs: number;
   /** In the order in which they ran. */
   readonly repeated: readonly RepeatedStep[];
-  /** False if there were more runs or names than a preview covers. */
+  /** False if a child's history was not found, or there were more runs or names than a preview covers. */
   readonly isComplete: boolean;
   /** Number of runs whose fork would be refused. */
   readonly refused: number;
@@ -41,12 +41,10 @@ export function previewTexts(preview: ForkPreviewAnswer): {
     ...(isComplete
       ? []
       : [
-          `There may be more: the preview has reached its limit after ${runs} ${runs === 1 ? "run" : "runs"}.`,
+          `There may be more: a child's history was not found, or the preview has reached its limit after ${runs} ${runs === 1 ? "run" : "runs"}.`,
         ]),
   ];
-  const title =
-    steps.length > 0
-      ? "Completed steps that would run again:"
-      : "No completed step would run again.";
+  const none = isComplete ? "No completed step would run again." : "The preview is incomplete.";
+  const title = steps.length > 0 ? "Completed steps that would run again:" : none;
   return { title, steps, notes };
 }

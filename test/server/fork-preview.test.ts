@@ -41,11 +41,25 @@ const leaves = defineWorkflow({ name: "leaves", version: 1 }, async (ctx) => {
   await ship(ctx);
   await child.waitForCompletion();
 });
+const booking = defineWorkflow({ name: "booking", version: 1 }, async (ctx) => {
+  await ctx.saga("trip", async (saga) => {
+    await saga.step("hold", record("booking trip / hold"), { compensate: () => {} });
+    await saga.runChild(plain, undefined, { workflowId: "part" });
+  });
+});
+const pages = defineWorkflow({ name: "pages", version: 1 }, async (ctx, page: number) => {
+  await ctx.step(`read ${page}`, record(`pages read ${page}`));
+  if (page < 3) await ctx.continueAsNew(page + 1);
+  await ship(ctx);
+});
+const book = defineWorkflow({ name: "book", version: 1 }, async (ctx) => {
+  await ctx.runChild(pages, 1, { workflowId: "part" });
+});
 
 let served: Served;
 beforeEach(async () => {
   [isFixed, calls] = [false, []];
-  served = await openServed([plain, order, basket, waits, leaves]);
+  served = await openServed([plain, order, basket, waits, leaves, booking, pages, book]);
 });
 afterEach(() => served[Symbol.asyncDispose]());
 
@@ -61,6 +75,8 @@ async function fail(workflow: string, workflowId: string): Promise<void> {
 
 const CHARGE = "order pay / charge";
 const ALL = ["order check", CHARGE, "order pay / notify"];
+const HOLD = "booking trip / hold";
+const PAGES = ["pages read 1", "pages read 2", "pages read 3"];
 
 test.each([
   { workflow: "plain", body: {}, again: [] },
@@ -71,8 +87,23 @@ test.each([
   { workflow: "basket", body: { children: "resume" }, again: [CHARGE] },
   { workflow: "leaves", body: {}, again: ["waits ask"], child: "leaves waits" },
   { workflow: "leaves", body: { children: "resume" }, again: [] },
-])("$workflow with $body repeats $again", async ({ workflow, body, again, child }) => {
+  { workflow: "book", body: {}, again: PAGES, child: "book pages" },
+  { workflow: "book", body: { children: "resume" }, again: [] },
+  { workflow: "book", resumes: 1, body: {}, again: PAGES, child: "book pages" },
+  { workflow: "booking", resumes: 1, body: { children: "resume" }, again: [HOLD] },
+  {
+    workflow: "booking",
+    resumes: 2,
+    body: {},
+    again: [HOLD, "plain pack"],
+    child: "booking trip / plain",
+  },
+])("$workflow with $body repeats $again", async ({ workflow, resumes = 0, body, again, child }) => {
   await fail(workflow, "one");
+  for (let count = 0; count < resumes; count += 1) {
+    const fork = await served.runtime.getRun("one").fork({ children: "resume" });
+    await fork.waitForCompletion().catch(() => {});
+  }
   const runs = await served.runtime.countRuns({});
   const preview = await served.post<ForkPreviewAnswer>("/runs/one/fork/preview", body);
   expect(preview.body).toMatchObject({ runs: 1, isComplete: true, refused: 0 });
@@ -86,6 +117,18 @@ test.each([
   expect((await served.post("/runs/one/fork", body)).status).toBe(201);
   await served.runtime.getRun("one").waitForCompletion();
   expect(calls).toEqual(again);
+});
+
+test.each([
+  { workflow: "booking", child: "part", runNumber: 1, children: "resume" },
+  { workflow: "booking", child: "part", runNumber: 1, children: "restart" },
+  { workflow: "leaves", child: "left", runNumber: 1, children: "resume" },
+  { workflow: "book", child: "part", runNumber: 2, children: "restart" },
+])("$workflow, $children: incomplete without run $runNumber of the child", async (one) => {
+  await fail(one.workflow, "one");
+  await served.runtime.getRun(one.child, { runNumber: one.runNumber }).delete();
+  const { body } = await served.post("/runs/one/fork/preview", { children: one.children });
+  expect(body).toMatchObject({ isComplete: false });
 });
 
 test("the preview of a cause counts each step once per run, also in children", async () => {
