@@ -355,7 +355,7 @@ export interface WorkflowRun<
   fork(options?: ForkOptions): Promise<WorkflowRun<Output, S, Q, U>>;
   /**
    * Deletes an ended run with its history, streams and attributes, whatever its `retention`. A handle without a `runNumber` deletes all
-   * runs of the workflow id, which is then free. With `children`, the run's children and theirs are deleted too.
+   * runs of the workflow id, which is then free. With `children`, its children, theirs and their `onFailure` runs are deleted too.
    * @throws {RunNotEndedError} if one of these runs is open; nothing was deleted.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *
@@ -366,7 +366,7 @@ export interface WorkflowRun<
    */
   delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void>;
   /**
-   * Marks a failed run as needing no attention. It is kept, and can still be forked. Does nothing if the run has ended in another way or
+   * Marks a failed run and its failed children as needing no attention. It is kept, and can still be forked. Does nothing if the run has ended in another way or
    * is already dismissed.
    * @throws {RunNotEndedError} if the run is open.
    * @throws {WorkflowNotFoundError} if the run does not exist.

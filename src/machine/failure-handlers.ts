@@ -53,8 +53,8 @@ export function enqueueFailureHandler(
   changes.effects.push({ type: "outboxGrew" });
 }
 
-/** Has the run's id, because its number is used again after a deletion. */
-function handlerId({ workflowId, runId }: MachineRun): string {
+/** Returns the workflow id of a run's handler. It has the run's id, because its number is used again after a deletion. */
+export function handlerId({ workflowId, runId }: Pick<MachineRun, "workflowId" | "runId">): string {
   const hex = Buffer.from(runId).toString("hex");
   const id = `on-failure:${workflowId}:${hex}`;
   return utf8Size(id) <= NAME_BYTES_MAX ? id : `on-failure:${hex}`;

@@ -69,6 +69,7 @@ import { type RequestName, type RequestRef, requestResult } from "./requests.ts"
 import { applyDelete, applyDismiss, applyRetire } from "./retention.ts";
 import type { Entry } from "./run-events.ts";
 import {
+  findRemainingRun,
   findRun,
   findTargetRun,
   type RunSource,
@@ -222,6 +223,11 @@ export class Machine {
   /** Returns the run that a caller refers to, or undefined. Reads the state. */
   targetRun(meant: TargetRun): RunView | undefined {
     return findTargetRun(this.#source, meant);
+  }
+
+  /** Returns the newest run of a workflow id that is still stored, or undefined. Reads the state. */
+  remainingRun(workflowId: string): RunView | undefined {
+    return findRemainingRun(this.#source, workflowId);
   }
 
   /** Returns the nodes of the group. Reads the state. */

@@ -83,3 +83,16 @@ export function readHead(source: RunSource, workflowId: string): WorkflowHead {
   if (source.knownIds.isNew(workflowId)) return NO_HEAD;
   return readValue(source, headKey(workflowId), decodeHead) ?? NO_HEAD;
 }
+
+/** Number of missing runs that `findRemainingRun` passes over. */
+const MISSING_RUNS_MAX = 1000;
+
+/** Returns the newest run of a workflow id that is still stored; undefined if there is none. */
+export function findRemainingRun(source: RunSource, workflowId: string): RunView | undefined {
+  const { runNumber } = readHead(source, workflowId);
+  for (let number = runNumber; number > Math.max(0, runNumber - MISSING_RUNS_MAX); number -= 1) {
+    const run = findRun(source, workflowId, number);
+    if (run !== undefined) return run;
+  }
+  return undefined;
+}

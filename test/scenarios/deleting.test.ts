@@ -21,6 +21,25 @@ const team = defineWorkflow({ name: "team", version: 1 }, async (ctx) => {
   await ctx.startChild(note, "wait", { workflowId: "left", parentClosePolicy: "abandon" });
 });
 const firm = defineWorkflow({ name: "firm", version: 1 }, async (ctx) => ctx.runChild(team));
+const pager = defineWorkflow({ name: "pager", version: 1 }, async (ctx, left: number) => {
+  await ctx.sleep("1s");
+  if (left > 0) await ctx.continueAsNew(left - 1);
+  await ctx.waitForSignal("go");
+});
+const reader = defineWorkflow({ name: "reader", version: 1 }, async (ctx) => {
+  await ctx.runChild(pager, 1, { workflowId: "pager" });
+});
+const nest = defineWorkflow({ name: "nest", version: 1 }, async (ctx, depth: number) => {
+  if (depth > 0) await ctx.runChild("nest", depth - 1, { workflowId: `nest-${depth - 1}` });
+});
+const chain = defineWorkflow({ name: "chain", version: 1 }, async (ctx, depth: number) => {
+  if (depth === 0) throw new Error("fell");
+  await ctx.runChild("chain", depth - 1, { workflowId: `chain-${depth - 1}` });
+});
+const alert = defineWorkflow({ name: "alert", version: 1 }, async () => {});
+const card = defineWorkflow({ name: "card", version: 1, onFailure: alert }, async () => {
+  throw new Error("card 4242");
+});
 
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
   test("delete: a run is gone from every read, and its fork stays whole", async () => {
@@ -66,6 +85,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await numbers()).toEqual([1, 3, 4, 5]);
     await second.delete();
     expect(await numbers()).toEqual([1, 3]);
+    expect(await runtime.getRun("l").describe()).toMatchObject({ runNumber: 3 });
     await runtime.getRun("l").delete();
     expect(await numbers()).toEqual([]);
   });
@@ -87,6 +107,52 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     const left = runs.map((run) => `${run.workflowId} ${run.runNumber}`);
     expect(left.toSorted()).toEqual(["laps 3", "other 1"]);
   });
+
+  test("delete: children include the run of onFailure, and what a deleted child left", async () => {
+    await using runtime = await openIn(mode, [pager, reader, nest, alert, card]);
+    await errorOf(runtime.runWorkflow(card, undefined, { workflowId: "card" }));
+    await runtime.runWorkflow(nest, 3, { workflowId: "nest-3" });
+    const run = await runtime.startWorkflow(reader, undefined, { workflowId: "reader" });
+    await runtime.sleep("5s");
+    await run.terminate();
+    await runtime.sleep("5s");
+    await runtime.getRun("pager", { runNumber: 1 }).delete();
+    await runtime.getRun("nest-2").delete();
+    // A copy has the events of its source's children, but they are not its own.
+    const copy = await runtime.getRun("nest-3").fork({ workflowId: "copy", from: 3 });
+    await copy.waitForCompletion();
+    await copy.delete({ children: true });
+    expect(await runtime.countRuns({})).toBe(7);
+    for (const id of ["card", "nest-3", "reader"])
+      await runtime.getRun(id).delete({ children: true });
+    expect((await runtime.listRuns({})).runs.map(({ workflowId }) => workflowId)).toEqual([]);
+  });
+
+  test("delete: without its newest run, an id means the run that remains", async () => {
+    await using runtime = await openIn(mode, [note]);
+    await errorOf(runtime.runWorkflow(note, "bad", { workflowId: "n" }));
+    const run = runtime.getRun("n");
+    await errorOf((await run.fork()).waitForCompletion());
+    await runtime.getRun("n", { runNumber: 2 }).delete();
+    expect(await run.describe()).toMatchObject({ runNumber: 1, status: "failed" });
+    // What the deleted fork did is unknown, so the caller must choose the fork point.
+    expect(await errorOf(run.fork())).toMatchObject({ code: "ERR_FORK_REFUSED" });
+    expect(await (await run.fork({ from: 0, input: "good" })).waitForCompletion()).toBe("good");
+  });
+
+  for (const forks of [0, 1])
+    test(`dismiss: failed children go with their parent, after ${forks} forks`, async () => {
+      await using runtime = await openIn(mode, [chain]);
+      await errorOf(runtime.runWorkflow(chain, 3, { workflowId: "chain-3" }));
+      const top = runtime.getRun("chain-3");
+      if (forks > 0) await errorOf((await top.fork({ children: "resume" })).waitForCompletion());
+      await runtime.getRun("chain-1").dismiss();
+      expect((await runtime.countNeedsLook()).failed).toBe(2);
+      await top.dismiss({ reason: "refunded" });
+      expect((await runtime.countNeedsLook()).failed).toBe(0);
+      const child = await runtime.getRun("chain-2").describe();
+      expect(child).toMatchObject({ dismissal: { reason: "refunded" } });
+    });
 
   test("dismiss: a failed run needs no attention, and can still be repaired", async () => {
     await using runtime = await openIn(mode, [note]);

@@ -75,12 +75,14 @@ export function startAnswer(
 }
 
 /**
- * Returns the run that a call targets.
+ * Returns the run that a call targets. Without a run number, it is the newest that is still stored.
  * @throws {WorkflowNotFoundError}
  * @throws {WorkflowIdConflictError} when it belongs to another workflow than the caller named.
  */
 export function foundRun(machine: Machine, target: RunTarget): RunView {
-  const run = machine.targetRun(target);
+  const run =
+    machine.targetRun(target) ??
+    (target.runNumber === null ? machine.remainingRun(target.workflowId) : undefined);
   if (run === undefined) throw new WorkflowNotFoundError(target);
   if (isTargetWorkflow(run, target)) return run;
   throw notTarget(target, run);

@@ -8,17 +8,19 @@
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { handlerId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
 import {
   decodeCommand,
   encodeCommand,
+  type ParentRef,
   type RunDelete,
   type RunDismiss,
 } from "../../model/command.ts";
 import { RUN_STATUSES } from "../../model/command-choices.ts";
 import { RETIRE_REQUESTS_MAX } from "../../model/limits.ts";
 import { isChildKey } from "../../model/operation-key.ts";
-import { RUN_FLAGS } from "../../model/run-record.ts";
+import { isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
 import {
   heldOf,
   parseHeldKey,
@@ -36,7 +38,7 @@ type Options = Pick<ForkCallOptions, "ids" | "host" | "reader" | "caughtUp" | "p
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
 
-/** Dismisses a run. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
+/** Dismisses a run and its failed children. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
 export async function dismissRun(
   { target, reason }: { readonly target: RunTarget; readonly reason: string },
   bounds: CallBounds,
@@ -44,13 +46,35 @@ export async function dismissRun(
 ): Promise<void> {
   const requestId = await newRequest("RunDismiss", target, bounds, options);
   if (requestId === null) return;
-  const { workflowId, runNumber, runId, status } = foundRun(options.host.machine, target);
-  if (status === "running") throw new RunNotEndedError({ workflowId, call: "dismiss" });
-  await propose(
-    { type: "RunDismiss", workflowId, runNumber, runId, requestId, reason },
-    bounds,
-    options,
-  );
+  const run = foundRun(options.host.machine, target);
+  if (run.status === "running") throw new RunNotEndedError({ ...run, call: "dismiss" });
+  const dismiss = ({ workflowId, runNumber, runId }: RunView): Promise<void> =>
+    propose(
+      { type: "RunDismiss", workflowId, runNumber, runId, requestId, reason },
+      bounds,
+      options,
+    );
+  await eachConcurrently((await failedBelow(run, options)).values(), CONCURRENCY, dismiss);
+  await dismiss(run);
+}
+
+/** Returns the failed children of a failed run, and theirs, that need attention. */
+async function failedBelow(run: RunView, options: Options): Promise<RunView[]> {
+  const { machine } = options.host;
+  if (run.status !== "failed" || !machine.isNewest(run)) return [];
+  // A resumed child names the run that first started it.
+  let parents = [run];
+  for (let number = run.runNumber - 1; number > 0; number -= 1) {
+    const source = machine.findRun(run.workflowId, number);
+    if (source?.forkedTo?.workflowId !== run.workflowId) break;
+    parents.push(source);
+  }
+  let below: RunView[] = [];
+  while (parents.length > 0) {
+    parents = (await childrenOf(parents, options)).filter(({ status }) => status === "failed");
+    below = below.concat(parents);
+  }
+  return below.filter((child) => isOpenFailure(child) && machine.isNewest(child));
 }
 
 /** Deletes runs. The timeout applies to each command. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
@@ -66,7 +90,8 @@ export async function deleteRuns(
     const open = runs.find(({ status }) => status === "running");
     if (open !== undefined) throw new RunNotEndedError({ ...open, call: "delete" });
     generations.unshift(runs);
-    runs = children ? await childrenOf(runs, options) : [];
+    if (!children) break;
+    runs = [...(await childrenOf(runs, options)), ...(await handlerRuns(runs, options))];
   }
   const last = generations.at(-1)?.pop();
   if (last === undefined) throw new WorkflowNotFoundError(target);
@@ -120,42 +145,98 @@ async function storedRuns(workflowId: string, options: Options): Promise<RunView
 async function childrenOf(parents: readonly RunView[], options: Options): Promise<RunView[]> {
   const parentIds = new Set(parents.map(({ runId }) => runId.join()));
   const candidates = new Set<string>();
-  for (const parent of parents) await addCandidates(parent, candidates, options);
+  for (const parent of parents)
+    await addCandidates(parent, { ids: candidates, parentIds }, options);
   const children: RunView[] = [];
   for (const workflowId of candidates) {
     for (const run of await storedRuns(workflowId, options)) {
-      const start = options.reader.eventAt(run, 0)?.command;
-      if (start?.type === "RunStart" && parentIds.has(start.parent?.runId.join() ?? ""))
-        children.push(run);
+      if (parentIds.has(firstParent(run, options)?.runId.join() ?? "")) children.push(run);
     }
   }
   return children;
 }
 
-/** Adds the workflow ids that a run's children may have. Only a child's end names it; otherwise it is among the runs that started at that time. */
-async function addCandidates(run: RunView, ids: Set<string>, options: Options): Promise<void> {
-  const startTimes = new Map<string, number>();
+/** Returns the runs of the `onFailure` workflows that `runs` have started. */
+async function handlerRuns(runs: readonly RunView[], options: Options): Promise<RunView[]> {
+  const handlers: RunView[] = [];
+  for (const run of runs) {
+    if ((run.flags & RUN_FLAGS.hasFailureHandler) === 0) continue;
+    for (const handler of await storedRuns(handlerId(run), options)) handlers.push(handler);
+  }
+  return handlers;
+}
+
+/** The workflow ids that children may have, and the run ids of their parents. */
+interface Search {
+  readonly ids: Set<string>;
+  readonly parentIds: Set<string>;
+}
+
+/**
+ * Adds what a run's history says about its children. Only a child's end names it; otherwise it is
+ * among the runs that started at that time. If a child is gone, its continuations and children are
+ * among the runs that started while the run waited for it.
+ */
+async function addCandidates(run: RunView, search: Search, options: Options): Promise<void> {
+  const { ids, parentIds } = search;
+  const starts = new Map<string, { readonly time: number; readonly isOwn: boolean }>();
+  const lost = { from: Infinity, through: 0 };
   for (let from = 0; ; ) {
     const { events, isLast } = await options.reader.events(run, from);
-    for (const { command, machineTime, seq } of events) {
+    for (const { command, machineTime: time, seq } of events) {
       from = seq + 1;
-      if (command.type === "Sent" && isChildKey(command.key))
-        startTimes.set(command.key, machineTime);
+      if (command.type === "Sent" && command.outcome === "started" && isChildKey(command.key))
+        starts.set(command.key, { time, isOwn: command.runId.join() === run.runId.join() });
       if (command.type !== "ChildEnded") continue;
+      const start = starts.get(command.key);
+      starts.delete(command.key);
       const end = decodeCommand(command.end, { group: 0, index: 0 });
-      if ("workflowId" in end) ids.add(end.workflowId);
-      startTimes.delete(command.key);
+      if (!("workflowId" in end)) continue;
+      ids.add(end.workflowId);
+      const childId = "runId" in end ? end.runId?.join() : undefined;
+      if (start?.isOwn !== true || childId === undefined) continue;
+      const stored = await storedRuns(end.workflowId, options);
+      if (stored.some(({ runId }) => runId.join() === childId)) continue;
+      parentIds.add(childId);
+      Object.assign(lost, { from: Math.min(lost.from, start.time), through: time });
     }
     if (isLast || events.length === 0) break;
   }
-  for (const time of new Set(startTimes.values())) {
-    const span = { startedFrom: time, startedBefore: time + 1, below: null };
-    for (const status of RUN_STATUSES) {
-      await forEachKey(statusRange(status, span), options, (key) =>
-        ids.add(parseStatusKey(key).workflowId),
-      );
-    }
+  for (const time of new Set(Array.from(starts.values(), ({ time }) => time))) {
+    await forEachChild({ from: time, through: time }, options, (workflowId, parent) => {
+      ids.add(workflowId);
+      if (parent.workflowId === run.workflowId) starts.delete(parent.key);
+    });
   }
+  for (const { time } of starts.values())
+    Object.assign(lost, { from: Math.min(lost.from, time), through: run.closedAt });
+  if (lost.from > lost.through) return;
+  await forEachChild(lost, options, (workflowId, { runId }) => {
+    if (parentIds.has(runId.join())) ids.add(workflowId);
+  });
+}
+
+/** Visits the runs that have a parent and started in a period. */
+async function forEachChild(
+  { from, through }: { readonly from: number; readonly through: number },
+  options: Options,
+  visit: (workflowId: string, parent: ParentRef) => void,
+): Promise<void> {
+  const span = { startedFrom: from, startedBefore: through + 1, below: null };
+  for (const status of RUN_STATUSES) {
+    await forEachKey(statusRange(status, span), options, (key) => {
+      const { workflowId, runNumber } = parseStatusKey(key);
+      const run = options.host.machine.findRun(workflowId, runNumber);
+      const parent = run && firstParent(run, options);
+      if (parent !== undefined) visit(workflowId, parent);
+    });
+  }
+}
+
+/** Returns the parent that a run's start names. */
+function firstParent(run: RunView, { reader }: Options): ParentRef | undefined {
+  const start = reader.eventAt(run, 0)?.command;
+  return start?.type === "RunStart" ? start.parent : undefined;
 }
 
 async function deleteRun(
