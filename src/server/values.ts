@@ -132,7 +132,10 @@ export const HIDDEN_MESSAGE = "The message is hidden";
 
 /** A replacer for `JSON.stringify` that hides the messages of errors in the descriptions of runs and schedules. */
 export function withoutMessages(field: string, value: unknown): unknown {
+  if (field === "dismissal" && value) return { ...value, reason: "" };
   if (typeof value !== "string") return value;
+  if (field === "standing" && /^Failed after [^:]*, dismissed: /.test(value))
+    return value.split(":")[0];
   if (/^(rootCause|lastError|blockedBy|message)$/.test(field)) return HIDDEN_MESSAGE;
   // The reason of a run that a step has paused ends with the step's error.
   const isOfPause = field === "pauseReason" || field === "standing";

@@ -41,6 +41,8 @@ beforeAll(async () => {
   const ended = await runtime.startWorkflow(job, "retrying", { workflowId: "terminated" });
   await ended.terminate({ reason: SECRET });
   await runtime.runWorkflow(parent, undefined, { workflowId: "parent" }).catch(() => {});
+  await runtime.runWorkflow(job, "failed", { workflowId: "dismissed" }).catch(() => {});
+  await runtime.getRun("dismissed").dismiss({ reason: SECRET });
   await vi.waitFor(async () => {
     expect(await runtime.countRuns({ needsLook: true })).toBe(4);
     expect((await served.get("/runs/retrying")).text).toContain(SECRET);
@@ -58,7 +60,7 @@ test.each([
   ["GET /runs"],
   ["GET /runs", "text/csv"],
   ["GET /causes"],
-  ...["failed", "retrying", "paused", "parent"].flatMap((id) => [
+  ...["failed", "retrying", "paused", "parent", "dismissed"].flatMap((id) => [
     [`GET /runs/${id}`],
     [`GET /runs/${id}/history?stacks=true`],
   ]),
