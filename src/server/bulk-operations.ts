@@ -6,8 +6,9 @@ import { randomUUID } from "node:crypto";
 import { eachConcurrently } from "../api/bulk.ts";
 import { RaftworkError } from "../errors/index.ts";
 import type { RunName } from "../model/state-keys.ts";
-import type { BulkAnswer, BulkRequest } from "../view/causes.ts";
+import type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
 import { type ListedName, shortHash } from "./causes.ts";
+import { RequestRefusedError } from "./errors.ts";
 import type { RouteCall } from "./route.ts";
 import { parentOf } from "./run-family.ts";
 import type { ServedNode } from "./served-node.ts";
@@ -45,11 +46,13 @@ export class BulkOperations {
   async start(call: BulkCall): Promise<BulkOperation> {
     const { node, body, view } = call;
     const id = shortHash(call.idempotencyKey ?? randomUUID());
-    const runs = await call.causes.runsOf(node, body.filter.cause, view.areHidden);
+    const cause = await call.causes.find(node, body.filter.cause, view.areHidden);
+    const runs = cause?.runs ?? [];
     const isSame = ({ request, isOver }: BulkOperation): boolean =>
       !isOver && request.do === body.do && request.filter.cause === body.filter.cause;
     const known = this.#all.get(id) ?? this.list().find(isSame);
     if (known !== undefined) return known;
+    if (cause && body.confirmed) checkConfirmed(cause.answer, body.confirmed);
     const finished = this.list().filter(({ isOver }) => isOver);
     for (const old of finished.slice(RETAINED_MAX - 1)) this.#all.delete(old.id);
     const operation = new BulkOperation(id, call, runs.length);
@@ -96,7 +99,7 @@ export class BulkOperation {
   }
 
   /** Applies the action to one run. Never rejects. */
-  async repair({ workflowId, runNumber }: RunName, call: BulkCall): Promise<void> {
+  async repair({ workflowId, runNumber, startedAt }: ListedName, call: BulkCall): Promise<void> {
     const { node, client } = call;
     const name = { workflowId, runNumber };
     try {
@@ -109,7 +112,7 @@ export class BulkOperation {
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
           : needsLook === "failed" && !(action === "fork" && isLeftToParent(node, name));
-      if (!applies) {
+      if (!applies || found?.startedAt !== startedAt) {
         this.#counts.skipped += 1;
         return;
       }
@@ -173,6 +176,15 @@ export class BulkOperation {
     };
     return { answer, failed };
   }
+}
+
+function checkConfirmed(
+  { count, lastFailedAt }: CauseAnswer,
+  confirmed: NonNullable<BulkRequest["confirmed"]>,
+): void {
+  if (count <= confirmed.count && (lastFailedAt ?? 0) <= (confirmed.lastFailedAt ?? 0)) return;
+  const expected = `only the confirmed runs in the cause (${confirmed.count})`;
+  throw new RequestRefusedError({ status: 409, expected, found: `${count}, with new failures` });
 }
 
 /** True for a child whose parent has failed or was forked. The parent's fork restarts or resumes the child, so forking both would do its work twice. */

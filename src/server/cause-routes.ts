@@ -30,6 +30,9 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.strictObject({
     filter: v.strictObject({ cause: causeId }),
     do: v.picklist(ACTIONS, "Expected fork, retry, dismiss or delete"),
+    confirmed: v.optional(
+      v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
+    ),
     reason: v.optional(v.string()),
     children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
   }),

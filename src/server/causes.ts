@@ -104,10 +104,15 @@ export class Causes {
     return next.causes;
   }
 
-  /** Returns the runs of a cause; none if it does not exist. The first half of an id selects all errors of its workflow and step. */
-  async runsOf(node: ServedNode, id: string, areHidden: boolean): Promise<readonly ListedName[]> {
+  /** Finds a cause. The first half of an id selects all errors of its workflow and step. */
+  async find(node: ServedNode, id: string, areHidden: boolean): Promise<Cause | undefined> {
     const causes = await this.all(node, areHidden || /^[\da-f]{8}$/.test(id));
-    return causes.find(({ answer }) => answer.id === id)?.runs ?? [];
+    return causes.find(({ answer }) => answer.id === id);
+  }
+
+  /** Returns the runs of a cause; none if it does not exist. */
+  async runsOf(node: ServedNode, id: string, areHidden: boolean): Promise<readonly ListedName[]> {
+    return (await this.find(node, id, areHidden))?.runs ?? [];
   }
 
   /** Drops the cache. */

@@ -1,5 +1,6 @@
 /** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
 import * as v from "valibot";
+import type { RunSummary } from "../api/description.ts";
 import type { CallOptions, StartOptions } from "../api/run.ts";
 import type { RunHandle, UpdateHandle } from "../api/run-handle.ts";
 import { withValidated } from "../api/standard-schema.ts";
@@ -14,6 +15,7 @@ import type {
   StartedAnswer,
   StartRunRequest,
 } from "./answers.ts";
+import { RequestRefusedError } from "./errors.ts";
 import { consistency, runSelection as query, wait } from "./query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
 import { type RunSelection, targetOf } from "./run-reads.ts";
@@ -90,11 +92,7 @@ export const runCalls: readonly Route[] = [
       const payload = decodeInput(body.payload, "payload", view.isExact);
       const run = runOf(call);
       // The run may have been started through another node. Its schemas apply only once this node knows it.
-      if (node.core.group.calls.workflowOf(targetOf(call)) === undefined) {
-        await node.find(targetOf(call)).catch((error: unknown) => {
-          if (!(error instanceof WorkflowNotFoundError)) throw error;
-        });
-      }
+      if (node.core.group.calls.workflowOf(targetOf(call)) === undefined) await findRun(call);
       return done(run.signal(path["name"] ?? "", payload, { signalId }));
     },
   }),
@@ -218,9 +216,19 @@ export const runCalls: readonly Route[] = [
     summary: "Deletes an ended run; without `run`, all runs of the workflow id",
     idempotencyKey: ONCE,
     query,
-    body: v.strictObject({ children: v.optional(v.boolean()) }),
+    body: v.strictObject({
+      children: v.optional(v.boolean()),
+      startedBefore: v.optional(v.number()),
+    }),
     answers: { 204: null },
-    handle: async (call) => done(runOf(call).delete(call.body)),
+    handle: async (call) => {
+      const { children, startedBefore } = call.body;
+      if (startedBefore !== undefined && ((await findRun(call))?.startedAt ?? 0) >= startedBefore) {
+        const expected = "the run that was confirmed";
+        throw new RequestRefusedError({ status: 409, expected, found: "a newer run with its id" });
+      }
+      return done(runOf(call).delete({ children }));
+    },
   }),
   route({
     method: "POST",
@@ -315,6 +323,13 @@ function started({ workflowId, runNumber }: RunHandle): {
 
 function runOf(call: RunCall<unknown>): RunHandle {
   return call.client.runAt(targetOf(call));
+}
+
+function findRun(call: RunCall<unknown>): Promise<RunSummary | null> {
+  return call.node.find(targetOf(call)).catch((error: unknown) => {
+    if (error instanceof WorkflowNotFoundError) return null;
+    throw error;
+  });
 }
 
 async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {

@@ -26,6 +26,8 @@ export interface BulkRequest {
   readonly filter: { readonly cause: string };
   /** `delete` needs the role admin. */
   readonly do: "fork" | "retry" | "dismiss" | "delete";
+  /** The cause as the caller saw it. If it has more runs or a later failure, nothing is done. */
+  readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
   /** Only for `dismiss`. */
   readonly reason?: string | undefined;
   /** Only for `fork`: "resume" forks failed and terminated children too. */

@@ -257,3 +257,17 @@ test("all runs of a cause are dismissed or, by an administrator, deleted and aud
     ]),
   );
 });
+
+test("a bulk operation is refused if its cause has runs that were not confirmed", async () => {
+  await using served = await openServed(WORKFLOWS);
+  await fail(served, ["torn 1", "torn 2"]);
+  const [{ id, count, lastFailedAt }] = (await causesOf(served)) as [CauseAnswer];
+  const body = { filter: { cause: id }, do: "delete", confirmed: { count, lastFailedAt } };
+  await fail(served, ["torn 3"], "late");
+  expect((await served.post("/bulk", body)).status).toBe(409);
+  await served.runtime.getRun("job-0").dismiss();
+  expect((await served.post("/bulk", body)).status).toBe(409);
+  expect(await served.runtime.countRuns({})).toBe(3);
+  await served.runtime.getRun("late-0").dismiss();
+  expect((await served.post("/bulk", body)).body).toMatchObject({ matched: 1 });
+});
