@@ -91,15 +91,22 @@ export async function sendQuery<T>(path: string, params: Params, input: unknown)
   return ((await readWithFallback(path, params, options)) as MessageAnswer).value as T;
 }
 
-/** Sends a mutating request with a new idempotency key, so that a retransmission takes effect once. */
+/** Returns an idempotency key. `crypto.randomUUID` exists only on https and localhost. */
+export function newKey(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join("-");
+}
+
+/** Sends a mutating request with an idempotency key, so that a retransmission takes effect once. */
 export async function send<T>(
   path: string,
   body: unknown = {},
-  { method = "POST", params = {} }: { method?: string; params?: Params } = {},
+  {
+    method = "POST",
+    params = {},
+    key = newKey(),
+  }: { method?: string; params?: Params; key?: string } = {},
 ): Promise<T> {
   if (!hasQuorum.peek() && !ALWAYS_LOCAL.test(path)) throw new Error(readOnlyText());
-  // `crypto.randomUUID` exists only on https and localhost.
-  const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const headers = { "content-type": "application/json", "idempotency-key": key };
   const options = { method, headers, body: JSON.stringify(body) };
   return (await call(path + queryOf(params), options)) as T;

@@ -9,6 +9,7 @@ import { mayOperate } from "../app/live.ts";
 import { Dialog, Reason } from "../parts/dialog.tsx";
 import { exactly, jsonField, textField } from "../parts/fields.ts";
 import { MenuItem, More } from "../parts/menu.tsx";
+import { useSendOnce } from "../parts/send-once.ts";
 import { ACTION_LABELS } from "./action-labels.ts";
 import { allows, type RunAction } from "./allowed.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
@@ -102,7 +103,7 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
           {problem}
         </p>
       )}
-      <ActionDialog dialog={dialog.value} run={run} onClose={openDialog(null)} />
+      <ActionDialog key={dialog.value} dialog={dialog.value} run={run} onClose={openDialog(null)} />
     </div>
   );
 }
@@ -114,13 +115,14 @@ interface ActionDialogProps {
 }
 
 function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
+  const sendOnce = useSendOnce();
   const path = (rest: string): string => runPath(run.workflowId, rest);
   const params = { run: run.runNumber };
   if (dialog === "signal") {
     const submit = async (form: FormData): Promise<void> => {
       const name = textField(form, "name");
       const payload = jsonField(form, "payload");
-      await send(path(`/signals/${pathPart(name)}`), { payload }, { params });
+      await sendOnce(path(`/signals/${pathPart(name)}`), { payload }, { params });
       await refresh();
     };
     return (
@@ -155,7 +157,7 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
   if (dialog === "fork") return <ForkDialog run={run} event={null} onClose={onClose} />;
   if (dialog === "rerun") {
     const submit = async (): Promise<void> => {
-      await send(path("/rerun"), {}, { params });
+      await sendOnce(path("/rerun"), {}, { params });
       navigate({ number: null, at: null });
       await refresh();
     };
@@ -168,11 +170,15 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
   return null;
 }
 
-function DeleteDialog({ run, onClose }: Omit<ActionDialogProps, "dialog">) {
+function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog">) {
+  // Another run may take the id while the dialog is open.
+  const run = useSignal(current).value;
   const { workflowId, runNumber } = run;
+  const startedBefore = (run.isNewest ? run.startedAt : run.asOf.time) + 1;
   const submit = async (form: FormData): Promise<void> => {
     const params = { run: form.has("all") ? null : runNumber };
-    await send(runPath(workflowId, "/delete"), { children: form.has("children") }, { params });
+    const body = { children: form.has("children"), startedBefore };
+    await send(runPath(workflowId, "/delete"), body, { params });
     await refresh();
   };
   return (

@@ -20,7 +20,15 @@ import { textField } from "../parts/fields.ts";
 import { StatusIcon } from "../parts/icons.tsx";
 import { MenuItem, More } from "../parts/menu.tsx";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
-import { causes, causesError, causesWith, hideReport, reports, startBulk } from "./causes.ts";
+import {
+  causes,
+  causesError,
+  causesWith,
+  hideReport,
+  refresh,
+  reports,
+  startBulk,
+} from "./causes.ts";
 import { ForkPreview } from "./fork-preview.tsx";
 
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
@@ -141,7 +149,7 @@ const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
 };
 
 function BulkDialog({
-  cause,
+  cause: first,
   action,
   onClose,
 }: {
@@ -149,10 +157,19 @@ function BulkDialog({
   action: BulkAction;
   onClose: () => void;
 }) {
+  const shown = useSignal(first);
+  const cause = shown.value;
   const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
   const isStarted = useSignal(false);
   const submit = async (form: FormData): Promise<void> => {
-    await startBulk(cause.id, action, textField(form, "reason"));
+    try {
+      await startBulk(cause, action, textField(form, "reason"));
+    } catch (error) {
+      // If the cause has grown, ask again for its present runs.
+      await refresh();
+      shown.value = causes.value?.find(({ id }) => id === cause.id) ?? cause;
+      throw error;
+    }
     isStarted.value = true;
   };
   const close = (): void => {

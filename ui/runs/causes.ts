@@ -54,12 +54,15 @@ function stored(): Storage | null {
 
 /** Has the node apply an action to all runs of a cause. */
 export async function startBulk(
-  cause: string,
+  { id: cause, count, lastFailedAt }: CauseAnswer,
   action: BulkAnswer["do"],
   reason: string,
 ): Promise<void> {
   const options = action === "fork" ? { children: "resume" } : { reason: reason || undefined };
-  const started = await send<BulkAnswer>("/bulk", { filter: { cause }, do: action, ...options });
+  const confirmed =
+    action === "delete" || action === "dismiss" ? { count, lastFailedAt } : undefined;
+  const body = { filter: { cause }, do: action, confirmed, ...options };
+  const started = await send<BulkAnswer>("/bulk", body);
   operations.value = [started, ...operations.peek().filter(({ id }) => id !== started.id)];
   void refreshSoon();
 }
@@ -87,7 +90,8 @@ async function refreshSoon(): Promise<void> {
   isRefreshing = false;
 }
 
-async function refresh(): Promise<void> {
+/** Reads the causes at once. */
+export async function refresh(): Promise<void> {
   try {
     const { causes: all, bulk, asOf } = await read<CausesAnswer>("/causes");
     // Behind a load balancer, each response has the operations of only one node.

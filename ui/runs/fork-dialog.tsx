@@ -8,9 +8,10 @@ import type {
 } from "../../src/server/answers.ts";
 import { eventText } from "../../src/view/events.ts";
 import { navigate } from "../app/address.ts";
-import { runPath, send } from "../app/api.ts";
+import { runPath } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
+import { useSendOnce } from "../parts/send-once.ts";
 import { allows } from "./allowed.ts";
 import { ForkPreview } from "./fork-preview.tsx";
 import { refresh } from "./open-run.ts";
@@ -25,6 +26,7 @@ interface ForkProps {
 
 /** Asks for the options, starts the fork and opens it. */
 export function ForkDialog({ run, event, onClose }: ForkProps) {
+  const sendOnce = useSendOnce();
   const isForChild = useSignal(false);
   const origin = event === null ? run.failedBecauseOf : null;
   const child = origin?.isNewest === true && allows(origin, "fork") ? origin : null;
@@ -48,7 +50,7 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
     const version = Number(form.get("version") ?? workflowVersion);
     const request = { ...choices, version, workflowId: textField(form, "id") || undefined };
     const path = runPath(workflowId, "/fork");
-    const fork = await send<StartedAnswer>(path, request, { params: { run: runNumber } });
+    const fork = await sendOnce<StartedAnswer>(path, request, { params: { run: runNumber } });
     navigate({ run: fork.workflowId, number: null, at: null });
     await refresh();
   };

@@ -3,9 +3,10 @@ import { useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import type { AwaitedSignal, MessageAnswer, RunAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { errorText, runPath, send, sendQuery } from "../app/api.ts";
+import { errorText, runPath, sendQuery } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { prettyText } from "../parts/pretty-text.ts";
+import { useSendOnce } from "../parts/send-once.ts";
 import { payloadOf, SchemaFields } from "./schema-fields.tsx";
 
 /** How long the page waits for the result of an update. */
@@ -98,12 +99,13 @@ function QueryForm({ run, message }: FormProps) {
 /** Sends an update, one at a time. */
 function UpdateForm({ run, message }: FormProps) {
   const outcome = useSignal<Outcome | null>(null);
+  const sendOnce = useSendOnce();
   const isSending = useRef(false);
   const sendUpdate = async (form: FormData): Promise<Outcome> => {
     const path = runPath(run.workflowId, `/updates/${pathPart(message.name)}`);
     const body = { input: payloadOf(form, message.schema) };
     const params = { run: run.runNumber, wait: UPDATE_WAIT };
-    const { value, updateId } = await send<MessageAnswer>(path, body, { params });
+    const { value, updateId } = await sendOnce<MessageAnswer>(path, body, { params });
     if (updateId === undefined) return resultOutcome(run, value);
     return { type: "hint", text: "Accepted, and still running. The history will have its result." };
   };

@@ -145,7 +145,9 @@ async function load(ownGeneration: number): Promise<void> {
     });
     const { runNumber } = described;
     // A new run may have taken over the id.
-    let known = run.peek()?.runNumber === runNumber ? events.peek() : [];
+    const shown = run.peek();
+    const isSame = shown?.runNumber === runNumber && shown.startedAt === described.startedAt;
+    let known = isSame ? events.peek() : [];
     const path = runPath(workflowId, "/history");
     for (let from: number | null = known.length; from !== null; ) {
       const page = { run: runNumber, from, limit: PAGE, valueBytesMax: VALUE_BYTES_MAX };

@@ -16,6 +16,7 @@ import { mayOperate, me, onChanges } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
 import { prettyText } from "../parts/pretty-text.ts";
+import { useSendOnce } from "../parts/send-once.ts";
 import { payloadOf, SchemaFields } from "./schema-fields.tsx";
 
 /** Number of cards of one kind before "Show all". */
@@ -27,12 +28,13 @@ const LIST_PERIOD_MS = 3000;
 function useAnswer({ workflowId, runNumber }: RunRow) {
   const state = useSignal<"open" | "sending" | "sent">("open");
   const text = useSignal("");
+  const sendOnce = useSendOnce();
   const answer = async (path: string, body: () => object, done: string): Promise<void> => {
     if (state.value === "sending") return;
     state.value = "sending";
     text.value = "";
     try {
-      await send(runPath(workflowId, path), body(), { params: { run: runNumber } });
+      await sendOnce(runPath(workflowId, path), body(), { params: { run: runNumber } });
       state.value = "sent";
       text.value = done;
     } catch (error) {

@@ -16,6 +16,13 @@ interface Field {
   readonly isRequired: boolean;
 }
 
+// A field of type "number" drops the characters that it does not know: 1,50 becomes 150.
+const NUMBER = {
+  pattern: " *-?\\d*\\.?\\d+([eE][+\\-]?\\d+)? *",
+  title: "A number, such as 1234.5",
+};
+const INTEGER = { pattern: " *-?\\d+ *", title: "A whole number, such as 1234" };
+
 function fieldsOf(given: unknown): Field[] {
   const schema = (given ?? {}) as Schema;
   const { properties = {}, required = [] } = schema;
@@ -57,7 +64,11 @@ export function SchemaFields({
                 ))}
               </select>
             ) : isNumber ? (
-              <input {...common} type="number" step={own.type === "integer" ? 1 : "any"} />
+              <input
+                {...common}
+                {...(own.type === "integer" ? INTEGER : NUMBER)}
+                autocomplete="off"
+              />
             ) : (
               <input {...common} autocomplete="off" />
             )}
@@ -73,8 +84,8 @@ export function payloadOf(form: FormData, schema: unknown): unknown {
   const entries = fieldsOf(schema).map(
     ({ property, schema: own }, at): [string | null, unknown] => {
       const text = textField(form, `field${at}`);
-      if (text === "" || own.enum !== undefined) return [property, jsonField(form, `field${at}`)];
-      if (own.type === "string") return [property, text];
+      if (own.enum !== undefined) return [property, jsonField(form, `field${at}`)];
+      if (own.type === "string") return [property, form.get(`field${at}`) || undefined];
       // A number field accepts `.5` and `007`, which are not JSON.
       return [property, /^-?(\.|0\d)/.test(text) ? Number(text) : jsonField(form, `field${at}`)];
     },

@@ -116,7 +116,10 @@ async function applyToRun(row: RunRow, action: RunAction, body: object): Promise
   const { workflowId, runNumber } = row;
   const key = rowKey(row);
   try {
-    await send(runPath(workflowId, `/${action}`), body, { params: { run: runNumber } });
+    // Another run may have taken the id since this one was selected.
+    const startedBefore = (picked.peek().get(key) ?? row).startedAt + 1;
+    const request = action === "delete" ? { ...body, startedBefore } : body;
+    await send(runPath(workflowId, `/${action}`), request, { params: { run: runNumber } });
     picked.value = new Map([...picked.peek()].filter(([one]) => one !== key));
   } catch (error) {
     failures.value = new Map([...failures.peek(), [key, errorText(error)]]);

@@ -8,10 +8,11 @@ import type {
   WorkflowAnswer,
 } from "../../src/server/answers.ts";
 import { navigate } from "../app/address.ts";
-import { errorText, read, runPath, send } from "../app/api.ts";
+import { errorText, read, runPath } from "../app/api.ts";
 import { me } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { jsonField, textField } from "../parts/fields.ts";
+import { useSendOnce } from "../parts/send-once.ts";
 
 interface StartProps {
   readonly workflow: WorkflowAnswer;
@@ -20,6 +21,7 @@ interface StartProps {
 
 /** Asks for the version, id and input, starts the run and opens it. */
 export function StartDialog({ workflow, onClose }: StartProps) {
+  const sendOnce = useSendOnce();
   const submit = async (form: FormData): Promise<void> => {
     const workflowId = textField(form, "id");
     const idField = workflowId === "" ? {} : { workflowId };
@@ -31,7 +33,7 @@ export function StartDialog({ workflow, onClose }: StartProps) {
       ifRunning: "fail",
       ifClosed: "startNew",
     };
-    const answer = await send<StartedAnswer>("/runs", request);
+    const answer = await sendOnce<StartedAnswer>("/runs", request);
     navigate({
       page: "runs",
       run: answer.workflowId,
