@@ -18,7 +18,7 @@ import { workloads } from "./workflows.ts";
 export interface NodePlan {
   readonly nodeId: string;
   /** Unique id of this process instance. */
-  readonly life: string;
+  readonly boot: string;
   readonly directory: string;
   readonly effectsPath: string;
   readonly nodes: ReadonlyArray<{ readonly nodeId: string; readonly address: string }>;
@@ -72,8 +72,8 @@ function tell(news: NodeNews): void {
 
 process.once("disconnect", () => process.exit(1));
 const programs = makePrograms();
-const { effectsPath, life, nodeId, directory, nodes } = plan;
-const failover = failoverProgram({ effectsPath, life, tell });
+const { effectsPath, boot, nodeId, directory, nodes } = plan;
+const failover = failoverProgram({ effectsPath, boot, tell });
 const address = nodes.find((node) => node.nodeId === nodeId)?.address ?? "";
 const runtime = await WorkflowRuntime.open({
   nodeId,
@@ -172,7 +172,7 @@ function watchCheckpoints(): void {
 
 async function answer({ id, call, args }: NodeQuestion): Promise<void> {
   try {
-    const method = calls[call] as (...given: readonly unknown[]) => unknown;
+    const method = calls[call] as (...args: readonly unknown[]) => unknown;
     send({ type: "answer", id, value: await method(...args) });
   } catch (error) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);

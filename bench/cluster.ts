@@ -112,7 +112,7 @@ export class BenchCluster {
   readonly #addresses: NodePlan["nodes"];
   readonly #nodes = new Map<string, NodeProcess>();
   readonly #wrong: string[] = [];
-  #lives = 0;
+  #boots = 0;
 
   private constructor(tree: string, directory: string, addresses: NodePlan["nodes"]) {
     this.#tree = tree;
@@ -161,13 +161,13 @@ export class BenchCluster {
 
   /** Starts or restarts a node; resolves when its runtime is open. */
   async start(nodeId: string): Promise<void> {
-    this.#lives += 1;
+    this.#boots += 1;
     await new Promise<void>((resolve, reject) => {
       const node = new NodeProcess(
         this.#tree,
         {
           nodeId,
-          life: `${nodeId}.${this.#lives}`,
+          boot: `${nodeId}.${this.#boots}`,
           directory: this.#directory,
           effectsPath: this.effectsPath,
           nodes: this.#addresses,

@@ -50,14 +50,14 @@ export function clockMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** Creates the workflow; `life` is unique to each process. */
+/** Creates the workflow; `boot` is unique to each process. */
 export function failoverProgram(options: {
   readonly effectsPath: string;
-  readonly life: string;
+  readonly boot: string;
   readonly tell: (news: NodeNews) => void;
 }): WorkflowDefinition<void, string[]> {
   const outside = openSync(options.effectsPath, "a");
-  const { life, tell } = options;
+  const { boot, tell } = options;
   let executions = 0;
   return defineWorkflow({ name: "failover", version: 1 }, async (ctx): Promise<string[]> => {
     const { workflowId } = ctx;
@@ -65,7 +65,7 @@ export function failoverProgram(options: {
     for (let at = 0; at < FAILOVER_STEPS; at += 1) {
       const value = await ctx.step("work", async ({ idempotencyKey }) => {
         executions += 1;
-        const made = `${life}.${executions}`.padStart(RESULT_BYTES - 2, "x");
+        const made = `${boot}.${executions}`.padStart(RESULT_BYTES - 2, "x");
         writeSync(outside, `${workflowId} ${at} ${idempotencyKey} ${made}\n`);
         tell({ type: "stepBegan", workflowId, at, timeMs: clockMs() });
         await delay(FAILOVER_STEP_MS);

@@ -157,9 +157,9 @@ const SIZED = [
 function chosen(): Benchmark {
   const { workload } = values;
   const options = ["workload" as const, "counts" as const, ...SIZED.map(({ option }) => option)];
-  const given = options.filter((option) => values[option] !== undefined);
-  if (given.length > 1) {
-    throw new Error(`Expected one of --${options.join(", --")}, got --${given.join(" and --")}`);
+  const found = options.filter((option) => values[option] !== undefined);
+  if (found.length > 1) {
+    throw new Error(`Expected one of --${options.join(", --")}, got --${found.join(" and --")}`);
   }
   if (values.counts === true) {
     const nodes = oneOf("nodes", ["1", "3"]);

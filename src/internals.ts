@@ -3,8 +3,8 @@
  * is an entry of the build, so they run the shipped code. The package does not export it.
  */
 export { Machine } from "./machine/machine.ts";
-export { HISTORY_LIMITS, RETENTION } from "./model/limits.ts";
-export type { LogEvent, ReplicatedLog } from "./model/replicated-log.ts";
+export { HISTORY_LIMITS, RETENTION } from "./model/base/limits.ts";
+export type { LogEvent, ReplicatedLog } from "./model/state/replicated-log.ts";
 export { LogHost } from "./replica/log-host.ts";
 export { openInlineCore } from "./runtime/inline-core.ts";
 export type { NodeCore } from "./runtime/node-core.ts";

@@ -53,9 +53,9 @@ function missing(path: string): string[] {
     const named = statement.importClause?.namedBindings;
     const target = targetOf(path, statement.moduleSpecifier);
     if (target === undefined || named === undefined || !ts.isNamedImports(named)) return [];
-    const wanted = named.elements.map(({ name, propertyName }) => (propertyName ?? name).text);
+    const expected = named.elements.map(({ name, propertyName }) => (propertyName ?? name).text);
     const there = exported(target);
-    const gone = wanted.filter((name) => !there.has(name));
+    const gone = expected.filter((name) => !there.has(name));
     return gone.map((name) => `${path.slice(root.length)} wants ${name}, which is not exported`);
   });
 }

@@ -28,6 +28,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   workflow: 3,
   view: 3,
   graph: 4,
+  http: 4,
   schedules: 4,
   commands: 4,
   cluster: 5,
@@ -47,7 +48,8 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   storage: ["base", "table", "journal", "group", "encryption", ""],
   cluster: ["discovery", ""],
   workflow: ["execution", "attempt", "leader", "jobs", "worker", "cache", "apply", "calls", ""],
-  model: ["values", ""],
+  model: ["base", "wire", "values", "state", "commands", ""],
+  server: ["base", "access", "reads", "stats", "routes", ""],
   runtime: ["options", "host", "watch", "thread", ""],
 };
 const PURE = ["raft", "model", "machine"];
@@ -87,9 +89,9 @@ function folder(path: string): string {
   return first.replace(/\.ts$/, "");
 }
 
-/** The room of a file within its folder: `execution` of `src/workflow/execution/scope.ts`. */
+/** The room of a file within its folder: `execution` of `src/workflow/execution/scope.ts`. A room may have subfolders. */
 function room(path: string): string {
-  return path.split("/").slice(2, -1).join("/");
+  return path.split("/").slice(2, -1)[0] ?? "";
 }
 
 /** The source files that a file imports, as paths from the root. */
@@ -161,7 +163,7 @@ describe("layers", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("raft, model and machine do no I/O and have no clock, no dice, no async", () => {
+  test("raft, model and machine do no I/O and have no clock, no randomness, no async", () => {
     const pure = sources.filter((path) => PURE.includes(folder(path)));
     const wrong = findings(pure, (file) => {
       const found = imports(file)

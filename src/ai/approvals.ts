@@ -6,7 +6,7 @@ import type { ReplicatedVar, WorkflowContext } from "../api/context.ts";
 import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { APPROVAL_SIGNAL, APPROVAL_SIGNAL_QUERY, APPROVALS_VARIABLE } from "../model/names.ts";
+import { APPROVAL_SIGNAL, APPROVAL_SIGNAL_QUERY, APPROVALS_VARIABLE } from "../model/base/names.ts";
 
 /** A decision on an approval request: the payload of the signal. */
 export interface Approval {

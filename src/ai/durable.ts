@@ -5,8 +5,8 @@
 import type { LanguageModel, ToolSet } from "ai";
 import type { WorkflowContext } from "../api/context.ts";
 import { optionsObject } from "../api/options.ts";
-import { APPROVAL_SIGNAL } from "../model/names.ts";
-import type { AgentHost } from "../workflow/execution/agent-host.ts";
+import { APPROVAL_SIGNAL } from "../model/base/names.ts";
+import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
 import { Approvals } from "./approvals.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
 import { durableTools, type ToolsOptions } from "./tools.ts";
@@ -77,13 +77,13 @@ export function durable(ctx: WorkflowContext, options?: DurableOptions): Durable
     known: ["signal"],
   });
   const approvals = new Approvals(ctx, signal);
-  const host = (ctx as WorkflowContext & { agentHost(): AgentHost }).agentHost();
-  return new RunAi(ctx, { host, usage: new UsageCount(), approvals, uiTools: new UiTools() });
+  const support = (ctx as WorkflowContext & { agentHost(): AgentSupport }).agentHost();
+  return new RunAi(ctx, { support, usage: new UsageCount(), approvals, uiTools: new UiTools() });
 }
 
 /** State that all scopes of a run share. */
 interface Shared {
-  readonly host: AgentHost;
+  readonly support: AgentSupport;
   readonly usage: UsageCount;
   readonly approvals: Approvals;
   readonly uiTools: UiTools;

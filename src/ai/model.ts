@@ -4,7 +4,7 @@ import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/retry-policy.ts";
-import type { AgentHost } from "../workflow/execution/agent-host.ts";
+import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
 import {
   type Download,
   EVERY_URL,
@@ -44,7 +44,7 @@ export interface ModelOptions extends StepOptions {
 /** The run's state that model calls use. */
 interface ModelDependencies {
   readonly context: WorkflowContext;
-  readonly host: AgentHost;
+  readonly support: AgentSupport;
   readonly usage: UsageCount;
   readonly uiTools: UiTools;
 }
@@ -88,7 +88,7 @@ class ModelCalls {
     this.#model = model;
     this.#deps = deps;
     this.#name = name;
-    this.#options = deps.host.withDefaults(stepOptions);
+    this.#options = deps.support.withDefaults(stepOptions);
     this.#files = { download, saveFile };
     this.#stream = stream;
   }
@@ -139,8 +139,8 @@ class ModelCalls {
     call: ModelCall,
     invoke: (call: ModelCall, step: StepContext) => PromiseLike<ModelResponse>,
   ): Promise<ModelResponse> {
-    const { context, host, usage, uiTools } = this.#deps;
-    rethrowEnding(call, host);
+    const { context, support, usage, uiTools } = this.#deps;
+    rethrowEnding(call, support);
     const attempt = async (step: StepContext): Promise<ModelResponse> => {
       try {
         return storedResponse(await invoke(await this.#prepareCall(step, call), step));
@@ -176,12 +176,12 @@ class ModelCalls {
 }
 
 /** Throws the error of a tool in the last round if it ends the run or a scope. The SDK has caught it, and put its text into the prompt. */
-function rethrowEnding({ prompt }: ModelCall, host: AgentHost): void {
+function rethrowEnding({ prompt }: ModelCall, support: AgentSupport): void {
   const last = prompt.at(-1);
   if (last?.role !== "tool" || typeof last.content === "string") return;
   for (const { output } of last.content) {
     const { type, value } = (output ?? {}) as { type?: string; value?: unknown };
-    const ending = type === "error-text" ? host.endingOf(String(value)) : undefined;
+    const ending = type === "error-text" ? support.endingOf(String(value)) : undefined;
     if (ending !== undefined) throw ending;
   }
 }

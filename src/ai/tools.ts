@@ -3,7 +3,7 @@ import type { ToolSet } from "ai";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, StepFailedError } from "../errors/index.ts";
-import type { AgentHost } from "../workflow/execution/agent-host.ts";
+import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
 import type { Approvals } from "./approvals.ts";
 import type { UiTools } from "./ui-tools.ts";
 
@@ -61,7 +61,7 @@ type Gate = boolean | ((input: unknown) => unknown) | undefined;
 /** The run's state that tool calls use. */
 interface ToolDependencies {
   readonly context: WorkflowContext;
-  readonly host: AgentHost;
+  readonly support: AgentSupport;
   readonly approvals: Approvals;
   readonly uiTools: UiTools;
 }
@@ -86,7 +86,7 @@ export function durableTools<T extends ToolSet>(
     deps.uiTools.define(name, tool);
     if (tool.execute === undefined) return [name, tool];
     const own = (steps as Readonly<Record<string, StepOptions | false | undefined>>)[name] ?? {};
-    const stepOptions = own === false ? null : toolStep(deps.host.withDefaults(own));
+    const stepOptions = own === false ? null : toolStep(deps.support.withDefaults(own));
     return [name, durableTool(tool, { ...deps, name, gate: gates[name], stepOptions })];
   });
   return Object.fromEntries(wrapped) as T;
@@ -100,7 +100,7 @@ interface ToolCalls extends ToolDependencies {
 }
 
 function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
-  const { context, host, approvals, uiTools, name, gate, stepOptions } = calls;
+  const { context, support, approvals, uiTools, name, gate, stepOptions } = calls;
   /** Calls that the SDK's loop makes on `durable` itself. Any other caller expects a rejection. */
   const sdkCalls = new Set<string>();
   const execute: AnyExecute = async (input, options = { toolCallId: "" }) => {
@@ -135,7 +135,7 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       if (stepOptions === null) return await finalOutput(tool.execute?.(input, options));
       return await context.step(name, run, stepOptions);
     } catch (error) {
-      if (host.noteEnding(error) && sdkCalls.has(toolCallId)) return endLoop(durable, error);
+      if (support.noteEnding(error) && sdkCalls.has(toolCallId)) return endLoop(durable, error);
       // The model needs the cause, not the number of attempts.
       throw error instanceof StepFailedError ? error.cause : error;
     } finally {
@@ -151,7 +151,7 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       isRefusal(call.output) ? { type: "json", value: call.output } : toModelOutput(call);
   }
   // The SDK awaits this hook, which under earlier rules would change the order in which concurrent agents create their steps.
-  if (host.rules < 2) return durable;
+  if (support.rules < 2) return durable;
   durable.onInputAvailable = function (this: unknown, call) {
     if (this === durable) sdkCalls.add(call.toolCallId);
     return onInputAvailable?.call(this, call);

@@ -1,11 +1,11 @@
 /** Attributes of a run: values that listings can filter by. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import type { Attribute, AttributeValue } from "../model/attribute.ts";
-import { attributeProblem } from "../model/attribute-checks.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import type { Attribute, AttributeValue } from "../model/state/attribute.ts";
+import { attributeProblem } from "../model/state/attribute-checks.ts";
 import { describeValue } from "./options.ts";
 
-export type { AttributeValue } from "../model/attribute.ts";
+export type { AttributeValue } from "../model/state/attribute.ts";
 
 /** New values by attribute name; null removes the attribute. */
 export type AttributeChanges = Readonly<Record<string, AttributeValue | null | undefined>>;
@@ -29,13 +29,13 @@ export interface AttributeCalls {
 }
 
 /** Validates the changes and returns them as a list, omitting undefined values. @throws {InvalidArgumentError} */
-export function checkAttributes(field: string, given: AttributeChanges): readonly Attribute[] {
-  const changes: unknown = given;
+export function checkAttributes(field: string, input: AttributeChanges): readonly Attribute[] {
+  const changes: unknown = input;
   if (typeof changes !== "object" || changes === null || Array.isArray(changes)) {
     const expected = "an object with attributes";
     throw new InvalidArgumentError({ field, expected, found: describeValue(changes) });
   }
-  return Object.entries(given).flatMap(([name, value]) => {
+  return Object.entries(input).flatMap(([name, value]) => {
     assertWellFormed(name, `${field}: the name of an attribute`);
     if (value === undefined) return [];
     return [{ name, value: value === null ? null : checkAttribute(`${field}.${name}`, value) }];

@@ -37,11 +37,11 @@ export function calledService(service: WorkflowService, requestId?: Uint8Array):
     get: (target, name): unknown => {
       const member: unknown = Reflect.get(target, name);
       if (typeof member !== "function") return member;
-      return (...given: unknown[]): unknown => {
-        if (requestId !== undefined && given.length > 1) {
-          given.push({ ...(given.pop() as CallBounds), requestId });
+      return (...args: unknown[]): unknown => {
+        if (requestId !== undefined && args.length > 1) {
+          args.push({ ...(args.pop() as CallBounds), requestId });
         }
-        const result: unknown = Reflect.apply(member, target, given);
+        const result: unknown = Reflect.apply(member, target, args);
         return result instanceof Promise ? withCaller(result) : result;
       };
     },

@@ -4,9 +4,9 @@
  * A definition exposes its types (input, output and messages), but not its function. The runtime gets that through `definitionDetails`.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { encodeFailureHandler } from "../model/failure-handler.ts";
-import { FOREVER_MS } from "../model/limits.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { FOREVER_MS } from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import { encodeFailureHandler } from "../model/commands/failure-handler.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import type { StepOptions, WorkflowContext } from "./context.ts";
 import type { None, Queries, Signals, Updates } from "./messages.ts";
@@ -191,22 +191,22 @@ export function defineWorkflow<
   options: WorkflowOptions<S, Q, U> & { input?: StandardSchemaV1<Input, Parsed> | undefined },
   fn: (ctx: TypedWorkflowContext<Input, S, Q, U>, input: Parsed) => Promise<Output>,
 ): WorkflowDefinition<Input, Output, S, Q, U> {
-  const given = optionsObject("defineWorkflow", options, { known: KNOWN });
-  const { name, version, runTimeout, retention } = given;
+  const checked = optionsObject("defineWorkflow", options, { known: KNOWN });
+  const { name, version, runTimeout, retention } = checked;
   assertWellFormed(name, "defineWorkflow.name");
   checkVersion(version, "defineWorkflow.version");
   const details: DefinitionDetails = {
     fn: checkFunction(name, fn) as unknown as AnyWorkflowFn,
-    input: checkSchema(given.input, "defineWorkflow.input"),
-    signals: checkMessages("signals", given.signals, "signal") ?? null,
-    queries: checkMessages("queries", given.queries, "query") ?? {},
-    updates: checkMessages("updates", given.updates, "update") ?? {},
+    input: checkSchema(checked.input, "defineWorkflow.input"),
+    signals: checkMessages("signals", checked.signals, "signal") ?? null,
+    queries: checkMessages("queries", checked.queries, "query") ?? {},
+    updates: checkMessages("updates", checked.updates, "update") ?? {},
     runTimeoutMs:
       runTimeout === undefined ? 0 : parseDuration(runTimeout, "defineWorkflow.runTimeout"),
     retentionMs: retentionOf(retention),
-    stepDefaults: given.stepDefaults,
-    queue: given.queue === undefined ? null : checkQueue(given.queue, "defineWorkflow.queue"),
-    onFailure: given.onFailure === undefined ? undefined : checkOnFailure(given.onFailure),
+    stepDefaults: checked.stepDefaults,
+    queue: checked.queue === undefined ? null : checkQueue(checked.queue, "defineWorkflow.queue"),
+    onFailure: checked.onFailure === undefined ? undefined : checkOnFailure(checked.onFailure),
     warnings: seemsSwapped(fn)
       ? [`the function seems to expect its input first; ${ORDER_ADVICE}`]
       : [],
@@ -249,9 +249,9 @@ function checkOnFailure(handler: FailureWorkflow): Uint8Array {
   });
 }
 
-function retentionOf(given: Duration | "forever" | undefined): number | null {
-  if (given === undefined) return null;
-  return given === "forever" ? FOREVER_MS : parseDuration(given, "defineWorkflow.retention");
+function retentionOf(input: Duration | "forever" | undefined): number | null {
+  if (input === undefined) return null;
+  return input === "forever" ? FOREVER_MS : parseDuration(input, "defineWorkflow.retention");
 }
 
 /** @throws {InvalidArgumentError} if `version` is not an integer from 1 to 2^31 - 1. */

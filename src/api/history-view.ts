@@ -8,7 +8,7 @@ import {
   type ForkOrigin,
   type Outcome,
   type Sent,
-} from "../model/command.ts";
+} from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { decodeLeniently } from "../model/values/payload-codec.ts";
 import type { HistoryEvent, OriginOfFork } from "./description.ts";

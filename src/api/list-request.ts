@@ -1,11 +1,11 @@
 /** Validates the arguments of `listRuns` and `countRuns` and builds their requests. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import type { SingleValue } from "../model/attribute.ts";
-import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { AttributeCondition, IdCondition, RunConditions } from "../model/run-query.ts";
 import type { CountBy } from "../model/run-tally.ts";
+import type { SingleValue } from "../model/state/attribute.ts";
 import { timeToMs } from "../util/duration.ts";
 import { checkAttribute } from "./attributes.ts";
 import { checkVersion } from "./definition.ts";
@@ -44,7 +44,7 @@ export function listRequest(
 
 /** Converts a filter into conditions on runs. @throws {InvalidArgumentError} for an unknown key or a value out of range. */
 export function runConditions(call: string, filter: RunFilter | undefined): RunConditions {
-  const given = optionsObject(call, filter, {
+  const checked = optionsObject(call, filter, {
     known: [
       "status",
       "workflowId",
@@ -56,20 +56,20 @@ export function runConditions(call: string, filter: RunFilter | undefined): RunC
       "startedBefore",
     ],
   });
-  const { workflowName, workflowVersion } = given;
+  const { workflowName, workflowVersion } = checked;
   if (workflowName !== undefined) assertWellFormed(workflowName, `${call}.workflowName`);
   if (workflowVersion !== undefined) checkVersion(workflowVersion, `${call}.workflowVersion`);
-  const needsLook = checkFlag(`${call}.needsLook`, given.needsLook);
-  const statuses = statusesOf(`${call}.status`, given.status);
+  const needsLook = checkFlag(`${call}.needsLook`, checked.needsLook);
+  const statuses = parseStatuses(`${call}.status`, checked.status);
   return {
     statuses: needsLook ? attentionStatuses(statuses) : statuses,
     needsLook,
-    workflowId: idCondition(`${call}.workflowId`, given.workflowId),
+    workflowId: idCondition(`${call}.workflowId`, checked.workflowId),
     workflowName: workflowName ?? null,
     workflowVersion: workflowVersion ?? null,
-    attributes: attributeConditions(`${call}.attributes`, given.attributes),
-    startedFrom: instant(`${call}.startedAfter`, given.startedAfter),
-    startedBefore: instant(`${call}.startedBefore`, given.startedBefore),
+    attributes: attributeConditions(`${call}.attributes`, checked.attributes),
+    startedFrom: instant(`${call}.startedAfter`, checked.startedAfter),
+    startedBefore: instant(`${call}.startedBefore`, checked.startedBefore),
   };
 }
 
@@ -79,7 +79,7 @@ function attentionStatuses(statuses: readonly RunStatus[] | null): readonly RunS
   return candidates.filter((status) => statuses === null || statuses.includes(status));
 }
 
-function statusesOf(field: string, status: RunFilter["status"]): readonly RunStatus[] | null {
+function parseStatuses(field: string, status: RunFilter["status"]): readonly RunStatus[] | null {
   if (status === undefined) return null;
   const statuses: readonly RunStatus[] = typeof status === "string" ? [status] : status;
   if (!Array.isArray(statuses)) {
@@ -129,22 +129,22 @@ const VALUES_MAX = 32;
 /** Validates the attribute filter. @throws {InvalidArgumentError} naming the attribute. */
 function attributeConditions(
   field: string,
-  given: Readonly<Record<string, WantedAttribute | undefined>> | undefined,
+  input: Readonly<Record<string, WantedAttribute | undefined>> | undefined,
 ): readonly AttributeCondition[] | undefined {
-  if (given === undefined) return undefined;
-  const wanted: unknown = given;
+  if (input === undefined) return undefined;
+  const wanted: unknown = input;
   if (typeof wanted !== "object" || wanted === null || Array.isArray(wanted)) {
     const expected = "an object with attributes";
     throw new InvalidArgumentError({ field, expected, found: describeValue(wanted) });
   }
-  const conditions = Object.entries(given).flatMap(([name, value]): AttributeCondition[] => {
+  const conditions = Object.entries(input).flatMap(([name, value]): AttributeCondition[] => {
     assertWellFormed(name, `${field}: the name of an attribute`);
-    return value === undefined ? [] : [conditionOf(`${field}.${name}`, name, value)];
+    return value === undefined ? [] : [parseCondition(`${field}.${name}`, name, value)];
   });
   return conditions.length === 0 ? undefined : conditions;
 }
 
-function conditionOf(field: string, name: string, wanted: WantedAttribute): AttributeCondition {
+function parseCondition(field: string, name: string, wanted: WantedAttribute): AttributeCondition {
   if (wanted === null) return { name, isMissing: true };
   if (Array.isArray(wanted)) {
     const values = wanted as readonly WantedValue[];
@@ -170,10 +170,10 @@ function conditionOf(field: string, name: string, wanted: WantedAttribute): Attr
     const found = "both";
     throw new InvalidArgumentError({ field, expected: "a prefix or a range", found });
   }
-  return rangeOf(field, name, { from, below });
+  return parseRange(field, name, { from, below });
 }
 
-function rangeOf(field: string, name: string, { from, below }: WantedRange): AttributeCondition {
+function parseRange(field: string, name: string, { from, below }: WantedRange): AttributeCondition {
   const [start, end] = [from, below].map((value, at) =>
     value === undefined ? undefined : checkBound(`${field}.${at === 0 ? "from" : "below"}`, value),
   );
@@ -210,14 +210,14 @@ function kindOf(value: SingleValue): string {
 /** Validates the workflow id filter. @throws {InvalidArgumentError} */
 function idCondition(
   field: string,
-  given: string | WantedPrefix | undefined,
+  text: string | WantedPrefix | undefined,
 ): IdCondition | undefined {
-  if (given === undefined) return undefined;
-  if (typeof given === "string") {
-    assertWellFormed(given, field);
-    return { id: given };
+  if (text === undefined) return undefined;
+  if (typeof text === "string") {
+    assertWellFormed(text, field);
+    return { id: text };
   }
-  const { prefix } = optionsObject<Partial<WantedPrefix>>(field, given, { known: ["prefix"] });
+  const { prefix } = optionsObject<Partial<WantedPrefix>>(field, text, { known: ["prefix"] });
   const checked = checkPrefix(`${field}.prefix`, prefix);
   return checked === "" ? undefined : { prefix: checked };
 }

@@ -1,7 +1,7 @@
 /** Validates and encodes signals, including those sent with a start, and the input of queries and updates. */
 
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import { messageSchema, type Signals } from "./messages.ts";
@@ -56,11 +56,11 @@ export function signalRequest(
 export function messageInput(
   call: "query" | "update",
   name: string,
-  { given, limitBytes }: { readonly given: readonly unknown[]; readonly limitBytes: number },
+  { args, limitBytes }: { readonly args: readonly unknown[]; readonly limitBytes: number },
 ): Uint8Array {
   assertWellFormed(name, `${call}: name`);
   const field = `input of ${call} ${JSON.stringify(name)}`;
-  return encodeChecked(onlyInput(given, field), { field, limitBytes }).payload;
+  return encodeChecked(onlyInput(args, field), { field, limitBytes }).payload;
 }
 
 /** Returns the input of a query or an update. @throws {InvalidArgumentError} if there are several. */

@@ -1,6 +1,6 @@
 /** The metadata of a run: validation, inheritance and encoding. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { METADATA_KEY } from "../model/names.ts";
+import { METADATA_KEY } from "../model/base/names.ts";
 import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
 import type { Metadata } from "./description.ts";
 import { describeValue } from "./options.ts";

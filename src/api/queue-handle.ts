@@ -1,6 +1,6 @@
 /** Queue handles: pause and resume a queue of runs, change its limits, and read its status. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { checkFlag, optionsObject } from "./options.ts";
 import { checkLimits, type QueueLimitOptions, shownLimits } from "./queue.ts";
 import type { CallOptions, DescribeOptions } from "./run.ts";
@@ -121,8 +121,8 @@ export class QueueHandle implements WorkflowQueue {
 
   async describe(options?: DescribeOptions): Promise<QueueDescription> {
     const known = ["consistency", "callTimeout", "abortSignal"];
-    const given = optionsObject("queue.describe", options, { known });
-    const bounds = readBounds("queue.describe", given, this.#dependencies.callTimeoutMs);
+    const checked = optionsObject("queue.describe", options, { known });
+    const bounds = readBounds("queue.describe", checked, this.#dependencies.callTimeoutMs);
     const { limits, keys, ...rest } = await this.#dependencies.service.describeQueue(
       this.name,
       bounds,
@@ -147,7 +147,7 @@ export class QueueHandle implements WorkflowQueue {
   }
 
   #bounds(call: string, options: CallOptions | undefined): CallBounds {
-    const given = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
-    return callBounds(call, given, this.#dependencies.callTimeoutMs);
+    const checked = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
+    return callBounds(call, checked, this.#dependencies.callTimeoutMs);
   }
 }

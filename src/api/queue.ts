@@ -1,7 +1,7 @@
 /** Queues: cluster-wide concurrency and rate limits for runs and steps. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
-import type { QueueLimits, QueueRate } from "../model/queue-commands.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import type { QueueLimits, QueueRate } from "../model/commands/queue-commands.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import { describeValue, optionsObject } from "./options.ts";
 
@@ -122,12 +122,12 @@ export interface StepQueue {
 
 /** Validates the queues of a step. @throws {InvalidArgumentError} naming the invalid queue. */
 export function checkStepQueues(
-  given: Queue | readonly Queue[] | undefined,
+  input: Queue | readonly Queue[] | undefined,
   field: string,
 ): readonly StepQueue[] {
-  if (given === undefined) return NONE;
-  if (!Array.isArray(given)) return [stepQueue(given as Queue, field)];
-  return Array.from(given as readonly Queue[], (queue, at) => stepQueue(queue, `${field}[${at}]`));
+  if (input === undefined) return NONE;
+  if (!Array.isArray(input)) return [stepQueue(input as Queue, field)];
+  return Array.from(input as readonly Queue[], (queue, at) => stepQueue(queue, `${field}[${at}]`));
 }
 
 function stepQueue(options: Queue, field: string): StepQueue {

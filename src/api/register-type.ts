@@ -1,6 +1,6 @@
 /** `registerType` lets values contain instances of the application's own classes. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { type ValueType, valueTypes } from "../model/values/value-types.ts";
 import { checkFlag, describeValue, optionsObject } from "./options.ts";
 

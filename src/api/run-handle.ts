@@ -9,10 +9,10 @@ import {
   WorkflowTerminatedError,
   WorkflowTimedOutError,
 } from "../errors/index.ts";
-import type { Outcome } from "../model/command.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import type { Outcome } from "../model/commands/command.ts";
+import type { StreamRowPart } from "../model/commands/stream-commands.ts";
 import { errorOf } from "../model/failure.ts";
-import { assertWellFormed } from "../model/names.ts";
-import type { StreamRowPart } from "../model/stream-commands.ts";
 import { assertDecoded, decodeLeniently, decodePayload } from "../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
@@ -96,8 +96,8 @@ export class RunHandle {
   }
 
   async waitForCompletion(options?: WaitOptions): Promise<unknown> {
-    const given = optionsObject("waitForCompletion", options, WAIT_KEYS);
-    const { timeout, followContinueAsNew, abortSignal } = given;
+    const checked = optionsObject("waitForCompletion", options, WAIT_KEYS);
+    const { timeout, followContinueAsNew, abortSignal } = checked;
     const { workflowId, runNumber, workflowName, follow = runNumber === null } = this.#target;
     const field = "waitForCompletion.followContinueAsNew";
     const isFollowed =
@@ -114,7 +114,7 @@ export class RunHandle {
     } catch (error) {
       throw withCallerStack(error);
     }
-    return resultOf(workflowId, ending);
+    return unwrapResult(workflowId, ending);
   }
 
   async signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {
@@ -133,8 +133,8 @@ export class RunHandle {
     await service.signal(this.#target, request, this.#bounds("signal", {}));
   }
 
-  async query(name: string, ...given: readonly unknown[]): Promise<unknown> {
-    const answer = await this.queryWith({}, name, ...given);
+  async query(name: string, ...args: readonly unknown[]): Promise<unknown> {
+    const answer = await this.queryWith({}, name, ...args);
     assertDecoded(answer);
     return answer;
   }
@@ -143,17 +143,17 @@ export class RunHandle {
   async queryWith(
     options: ReadOptions,
     name: string,
-    ...given: readonly unknown[]
+    ...args: readonly unknown[]
   ): Promise<unknown> {
     const { service, payloadBytesMax, callTimeoutMs } = this.#dependencies;
     const bounds = readBounds("query", options, callTimeoutMs);
-    const input = messageInput("query", name, { given, limitBytes: payloadBytesMax });
+    const input = messageInput("query", name, { args, limitBytes: payloadBytesMax });
     const answer = await service.query(this.#target, { name, input }, bounds);
     return decodeLeniently(answer, `answer of query ${JSON.stringify(name)}`);
   }
 
-  async update(name: string, ...given: readonly unknown[]): Promise<unknown> {
-    return (await this.#startUpdate(name, { given })).result();
+  async update(name: string, ...args: readonly unknown[]): Promise<unknown> {
+    return (await this.#startUpdate(name, { args })).result();
   }
 
   async startUpdate(name: string, options?: StartUpdateOptions): Promise<UpdateHandle> {
@@ -161,7 +161,7 @@ export class RunHandle {
       known: ["input", "updateId", "callTimeout", "abortSignal"],
     });
     if (updateId !== undefined) assertWellFormed(updateId, "startUpdate.updateId");
-    return this.#startUpdate(name, { given: [input], updateId, bounds });
+    return this.#startUpdate(name, { args: [input], updateId, bounds });
   }
 
   getUpdate(name: string, updateId: string): UpdateHandle {
@@ -186,13 +186,13 @@ export class RunHandle {
   }
 
   async resume(options?: CallOptions): Promise<void> {
-    const given = optionsObject("resume", options, { known: ["callTimeout", "abortSignal"] });
-    await this.#dependencies.service.resume(this.#target, this.#bounds("resume", given));
+    const checked = optionsObject("resume", options, { known: ["callTimeout", "abortSignal"] });
+    await this.#dependencies.service.resume(this.#target, this.#bounds("resume", checked));
   }
 
   async retry(options?: CallOptions): Promise<void> {
-    const given = optionsObject("retry", options, { known: ["callTimeout", "abortSignal"] });
-    await this.#dependencies.service.retry(this.#target, this.#bounds("retry", given));
+    const checked = optionsObject("retry", options, { known: ["callTimeout", "abortSignal"] });
+    await this.#dependencies.service.retry(this.#target, this.#bounds("retry", checked));
   }
 
   async delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void> {
@@ -223,25 +223,25 @@ export class RunHandle {
     readonly bounds: CallBounds;
     readonly workflow: { readonly name: string; readonly version: number };
   }> {
-    const given = forkOptions(options);
-    const bounds = this.#bounds("fork", given);
+    const checked = forkOptions(options);
+    const bounds = this.#bounds("fork", checked);
     const { service } = this.#dependencies;
     const { name, version } =
       service.workflowOf(this.#target) ?? (await this.#fetchWorkflow(bounds));
-    const workflow = { name, version: given.version ?? version };
-    const input = await this.#dependencies.again(workflow, given.input, bounds);
-    const { from = null, workflowId = null, version: workflowVersion = null } = given;
-    const { keepSignals = true, queued = false, children = "restart" } = given;
+    const workflow = { name, version: checked.version ?? version };
+    const input = await this.#dependencies.again(workflow, checked.input, bounds);
+    const { from = null, workflowId = null, version: workflowVersion = null } = checked;
+    const { keepSignals = true, queued = false, children = "restart" } = checked;
     const request = { from, workflowId, workflowVersion, input, keepSignals, queued, children };
     return { request, bounds, workflow };
   }
 
   async describe(options?: DescribeOptions): Promise<RunDescription> {
-    const given = optionsObject("describe", options, {
+    const checked = optionsObject("describe", options, {
       known: ["consistency", "callTimeout", "abortSignal"],
     });
     const { service, callTimeoutMs } = this.#dependencies;
-    const bounds = readBounds("describe", given, callTimeoutMs);
+    const bounds = readBounds("describe", checked, callTimeoutMs);
     const { summary, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
     for (const [name, payload] of details.variables)
@@ -256,12 +256,12 @@ export class RunHandle {
   }
 
   async *history(options?: HistoryOptions): AsyncGenerator<HistoryEvent, void, undefined> {
-    const given = optionsObject("history", options, {
+    const checked = optionsObject("history", options, {
       known: ["from", "follow", "consistency", "callTimeout", "abortSignal"],
     });
-    let from = offsetFrom("history.from", given.from);
-    const wait = checkFlag("history.follow", given.follow);
-    const bounds = readBounds("history", given, this.#dependencies.callTimeoutMs);
+    let from = offsetFrom("history.from", checked.from);
+    const wait = checkFlag("history.follow", checked.follow);
+    const bounds = readBounds("history", checked, this.#dependencies.callTimeoutMs);
     let target: RunTarget = this.#target;
     const { workflowId, workflowName } = this.#target;
     let runId: Uint8Array | null = null;
@@ -295,13 +295,13 @@ export class RunHandle {
   async #startUpdate(
     name: string,
     {
-      given,
+      args,
       updateId = null,
       bounds = {},
-    }: { given: readonly unknown[]; updateId?: string | null | undefined; bounds?: CallOptions },
+    }: { args: readonly unknown[]; updateId?: string | null | undefined; bounds?: CallOptions },
   ): Promise<UpdateHandle> {
     const { service, payloadBytesMax } = this.#dependencies;
-    const input = messageInput("update", name, { given, limitBytes: payloadBytesMax });
+    const input = messageInput("update", name, { args, limitBytes: payloadBytesMax });
     const request = { name, input, updateId };
     const started = await service.startUpdate(
       this.#target,
@@ -325,12 +325,12 @@ export class RunHandle {
     call: "cancel" | "terminate" | "pause" | "dismiss",
     options: EndOptions | undefined,
   ): { reason: string; bounds: ReturnType<typeof callBounds> } {
-    const given = optionsObject(call, options, {
+    const checked = optionsObject(call, options, {
       known: ["reason", "callTimeout", "abortSignal"],
     });
-    const { reason = "" } = given;
+    const { reason = "" } = checked;
     if (reason !== "") assertWellFormed(reason, `${call}.reason`);
-    return { reason, bounds: this.#bounds(call, given) };
+    return { reason, bounds: this.#bounds(call, checked) };
   }
 }
 
@@ -351,10 +351,10 @@ async function* readStream<T>(
 ): AsyncGenerator<StreamPart<T>, void, undefined> {
   assertWellFormed(name, "stream: name");
   const known = ["from", "follow", "consistency", "abortSignal"];
-  const { follow, ...given } = optionsObject("stream", options, { known });
-  let from = offsetFrom("stream.from", given.from);
+  const { follow, ...rest } = optionsObject("stream", options, { known });
+  let from = offsetFrom("stream.from", rest.from);
   const wait = follow === undefined || checkFlag("stream.follow", follow);
-  let bounds = readBounds("stream", given, source.callTimeoutMs);
+  let bounds = readBounds("stream", rest, source.callTimeoutMs);
   let { target } = source;
   const { workflowId, workflowName } = target;
   let runId: Uint8Array | null = null;
@@ -439,8 +439,8 @@ export class UpdateHandle implements UpdateRun {
   }
 
   async result(options?: UpdateWaitOptions): Promise<unknown> {
-    const given = optionsObject("result", options, { known: ["timeout", "abortSignal"] });
-    const { timeout, abortSignal } = given;
+    const checked = optionsObject("result", options, { known: ["timeout", "abortSignal"] });
+    const { timeout, abortSignal } = checked;
     const { workflowId, updateId } = this;
     const name = this.#name;
     const bounds = {
@@ -449,12 +449,12 @@ export class UpdateHandle implements UpdateRun {
     };
     const { service, decode } = this.#dependencies;
     const outcome = await service.updateOutcome(workflowId, { name, updateId }, bounds);
-    return updateResultOf(workflowId, name, outcome, decode);
+    return unwrapUpdateResult(workflowId, name, outcome, decode);
   }
 }
 
 /** Returns the result of an update. @throws {UpdateFailedError} or {UpdateRefusedError} */
-export function updateResultOf(
+export function unwrapUpdateResult(
   workflowId: string,
   name: string,
   outcome: Outcome,
@@ -470,7 +470,7 @@ export function updateResultOf(
 }
 
 /** Returns the result of a completed run. For any other ending, throws the corresponding error. */
-export function resultOf(workflowId: string, ending: RunEnding): unknown {
+export function unwrapResult(workflowId: string, ending: RunEnding): unknown {
   const { status, outcome, reason, runNumber = 0 } = ending;
   switch (status) {
     case "completed":

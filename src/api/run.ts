@@ -1,7 +1,7 @@
 /** Options for starting runs, and the run handle. They are the same on a cluster member and in an external client. */
 
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import type { Duration } from "../util/duration.ts";
 import {
   checkVersion,

@@ -2,13 +2,21 @@
  * The service behind run handles and start calls, on a cluster member or in an external client. Payloads are bytes here, so that the same
  * contract works over the network.
  */
-import type { Attribute } from "../model/attribute.ts";
-import type { IfClosed, IfRunning, Outcome, QueueEntry, QueueLimits } from "../model/command.ts";
-import type { RunEvent, RunStatusName } from "../model/history-event.ts";
+
+import type { RunStatusName } from "../model/base/names.ts";
+import type {
+  IfClosed,
+  IfRunning,
+  Outcome,
+  QueueEntry,
+  QueueLimits,
+} from "../model/commands/command.ts";
+import type { StreamRowPart } from "../model/commands/stream-commands.ts";
+import type { RunEvent } from "../model/history-event.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
-import type { RunName } from "../model/state-keys.ts";
-import type { StreamRowPart } from "../model/stream-commands.ts";
+import type { Attribute } from "../model/state/attribute.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./description.ts";
 
 /** Timeout and abort signal of a call. */

@@ -61,11 +61,11 @@ export function withValidated<T>(
   if (schema === undefined) return use(value);
   assertDecoded(value);
   const result = schema["~standard"].validate(value);
-  if (!isThenable(result)) return use(outputOf(result, field));
-  return Promise.resolve(result).then((settled) => use(outputOf(settled, field)));
+  if (!isThenable(result)) return use(unwrapOutput(result, field));
+  return Promise.resolve(result).then((settled) => use(unwrapOutput(settled, field)));
 }
 
-function outputOf(result: StandardResult<unknown>, field: string): unknown {
+function unwrapOutput(result: StandardResult<unknown>, field: string): unknown {
   if (result.issues === undefined) return result.value;
   const issues = result.issues.map(
     ({ message, path = [] }): ValidationIssue => ({ message, path: pathText(path) }),

@@ -1,11 +1,11 @@
 /** Validates the arguments of a start, including its queue and debounce options, and builds the request. */
 
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
-import type { Attribute } from "../model/attribute.ts";
-import { searchableOf } from "../model/attribute-checks.ts";
-import type { QueueEntry } from "../model/command.ts";
-import { DEDUPE_WINDOW_MS } from "../model/limits.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { DEDUPE_WINDOW_MS } from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
+import type { QueueEntry } from "../model/commands/command.ts";
+import type { Attribute } from "../model/state/attribute.ts";
+import { searchableOf } from "../model/state/attribute-checks.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import { allowManyListeners } from "../util/abort-signal.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
@@ -57,9 +57,9 @@ interface StartTiming {
 /** @throws {InvalidArgumentError} naming the invalid option. */
 function startTiming(
   { queueKey, priority, debounce }: BeginOptions,
-  given: { readonly field: string; readonly hasId: boolean; readonly hasDelay: boolean },
+  options: { readonly field: string; readonly hasId: boolean; readonly hasDelay: boolean },
 ): StartTiming {
-  const { field, hasId, hasDelay } = given;
+  const { field, hasId, hasDelay } = options;
   if (queueKey !== undefined) assertWellFormed(queueKey, `${field}.queueKey`);
   if (priority !== undefined && !Number.isFinite(priority)) {
     const found = describeValue(priority);
@@ -90,7 +90,7 @@ function startTiming(
  * Returns the queue entry for a run; undefined if its workflow has no queue.
  * @throws {InvalidArgumentError} for a key or a priority without a queue.
  */
-function queueEntryOf(
+function parseQueueEntry(
   { name, queue }: { readonly name: string; readonly queue: { readonly name: string } | null },
   { queueKey, priority, debounce }: StartTiming,
 ): QueueEntry | undefined {
@@ -141,13 +141,13 @@ export type StartInput = StartOptions & CallOptions & { signal?: SignalInput | u
 /** Returns the options of a start after checking their keys. */
 export function startOptions(options: StartInput | undefined, input: unknown): StartInput {
   const keys = typeof input === "number" ? KEYS_AFTER_NUMBER : KEYS;
-  const given = optionsObject("startWorkflow", options, keys);
-  if (given.workflowId !== undefined) {
-    assertWellFormed(given.workflowId, "startWorkflow.workflowId");
+  const checked = optionsObject("startWorkflow", options, keys);
+  if (checked.workflowId !== undefined) {
+    assertWellFormed(checked.workflowId, "startWorkflow.workflowId");
   }
-  if (given.version !== undefined) checkVersion(given.version, "startWorkflow.version");
-  optionsObject("startWorkflow.signal", given.signal, SIGNAL_KEYS);
-  return given;
+  if (checked.version !== undefined) checkVersion(checked.version, "startWorkflow.version");
+  optionsObject("startWorkflow.signal", checked.signal, SIGNAL_KEYS);
+  return checked;
 }
 
 /** A definition from which a run can be started. */
@@ -264,17 +264,17 @@ interface StartParts<Signal> {
 export function startRequest(
   workflow: StartableWorkflow,
   input: unknown,
-  given: StartParts<SignalRequest | Promise<SignalRequest>>,
+  options: StartParts<SignalRequest | Promise<SignalRequest>>,
 ): StartRequest | Promise<StartRequest> {
-  const { payloadBytesMax: limitBytes, signal } = given;
+  const { payloadBytesMax: limitBytes, signal } = options;
   const encodedInput =
     workflow.input === undefined
       ? encoded(input, "input", limitBytes)
       : validatedInput(workflow, input, limitBytes);
   if (encodedInput instanceof Promise || signal instanceof Promise) {
-    return requestOnceValidated(workflow, encodedInput, given);
+    return requestOnceValidated(workflow, encodedInput, options);
   }
-  return requestOf(workflow, encodedInput, given as StartParts<SignalRequest>);
+  return buildRequest(workflow, encodedInput, options as StartParts<SignalRequest>);
 }
 
 function validatedInput(
@@ -289,12 +289,12 @@ function validatedInput(
 async function requestOnceValidated(
   workflow: StartableWorkflow,
   input: Uint8Array | Promise<Uint8Array>,
-  given: StartParts<SignalRequest | Promise<SignalRequest>>,
+  options: StartParts<SignalRequest | Promise<SignalRequest>>,
 ): Promise<StartRequest> {
-  return requestOf(workflow, await input, { ...given, signal: await given.signal });
+  return buildRequest(workflow, await input, { ...options, signal: await options.signal });
 }
 
-function requestOf(
+function buildRequest(
   workflow: StartableWorkflow,
   input: Uint8Array,
   { choices, signal, payloadBytesMax: limitBytes, uuid }: StartParts<SignalRequest>,
@@ -307,7 +307,7 @@ function requestOf(
     const field = `startWorkflow: input, attributes${signal ? ", memo and signal" : " and memo"}`;
     throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
   }
-  const place = queueEntryOf(workflow, timing);
+  const place = parseQueueEntry(workflow, timing);
   const isFoundByKey = timing.debounce !== null && choices.workflowId === undefined;
   return {
     workflowId: choices.workflowId ?? uuid(),
@@ -385,13 +385,13 @@ function ifClosedOf({ ifClosed, signal, debounce }: StartInput): StartRequest["i
 }
 
 /** 0 means no timeout, so a negative timeout, which has already expired, becomes 1 ms. */
-function runTimeoutOf(given: Duration | undefined): number | undefined {
-  const timeoutMs = duration("runTimeout", given);
-  return timeoutMs === 0 && `${given}`.startsWith("-") ? 1 : timeoutMs;
+function runTimeoutOf(input: Duration | undefined): number | undefined {
+  const timeoutMs = duration("runTimeout", input);
+  return timeoutMs === 0 && `${input}`.startsWith("-") ? 1 : timeoutMs;
 }
 
-function duration(name: string, given: Duration | undefined): number | undefined {
-  return given === undefined ? undefined : parseTimeLeft(given, `startWorkflow.${name}`);
+function duration(name: string, input: Duration | undefined): number | undefined {
+  return input === undefined ? undefined : parseTimeLeft(input, `startWorkflow.${name}`);
 }
 
 function encodedObject(

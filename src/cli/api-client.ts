@@ -12,7 +12,7 @@ import {
   type Reply,
   Sender,
 } from "../client/sender.ts";
-import type { ResultAnswer } from "../server/answers.ts";
+import type { ResultAnswer } from "../http/answers.ts";
 import { fileText } from "../util/file-text.ts";
 import { pathPart } from "../util/path-part.ts";
 import { systemScheduler } from "../util/scheduler.ts";
@@ -108,7 +108,7 @@ export class ApiClient {
     const { env } = process;
     const addresses = await serverAddresses(flags, env);
     const tokenFile = flags.tokenFile ?? addresses.tokenFile;
-    const token = tokenFile === undefined ? env["RAFTWORK_TOKEN"] : await tokenOf(tokenFile);
+    const token = tokenFile === undefined ? env["RAFTWORK_TOKEN"] : await readToken(tokenFile);
     const sent = token === undefined || token === "" ? null : token.trim();
     if (sent !== null && !/^[\x21-\x7e]+$/.test(sent)) {
       const from = tokenFile ?? "RAFTWORK_TOKEN";
@@ -247,20 +247,20 @@ export class ApiClient {
 
 /** Returns the path of a run or of one of its subresources. @throws {CommandError} for an empty id. */
 export function runPath(workflowId: string, ...parts: readonly string[]): string {
-  return pathOf("runs", workflowId, ...parts);
+  return apiPath("runs", workflowId, ...parts);
 }
 
 /** Builds a path from segments, encoding each. @throws {CommandError} for an empty segment. */
-export function pathOf(...parts: readonly string[]): string {
-  return parts.map((part) => `/${partOf(part)}`).join("");
+export function apiPath(...parts: readonly string[]): string {
+  return parts.map((part) => `/${encodeSegment(part)}`).join("");
 }
 
 /** Returns the path of a schedule or of one of its subresources. @throws {CommandError} for an empty id. */
 export function schedulePath(scheduleId: string, ...parts: readonly string[]): string {
-  return ["/schedules", ...[scheduleId, ...parts].map(partOf)].join("/");
+  return ["/schedules", ...[scheduleId, ...parts].map(encodeSegment)].join("/");
 }
 
-function partOf(text: string): string {
+function encodeSegment(text: string): string {
   if (text === "") throw new CommandError("Expected an id or a name, found none", EXIT.usage);
   return pathPart(text);
 }
@@ -298,7 +298,7 @@ function inCommandWords(code: string, detail: string): string {
   );
 }
 
-async function tokenOf(file: string): Promise<string> {
+async function readToken(file: string): Promise<string> {
   try {
     return fileText(await readFile(file));
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Parses command-line arguments: JSON values (`-` reads stdin), idempotency keys, numbers and durations. */
 import { buffer } from "node:stream/consumers";
-import type { Value } from "../server/answers.ts";
+import type { Value } from "../http/answers.ts";
 import { durationOfText } from "../util/duration.ts";
 import { REPLACEMENT, strictText } from "../util/file-text.ts";
 import { parseJson, positionIn } from "../util/json-text.ts";
@@ -15,19 +15,19 @@ const SHOWN_MAX = 60;
  * @throws {InvalidArgumentError} if stdin is not UTF-8.
  */
 export async function jsonArgument(
-  given: string | undefined,
+  text: string | undefined,
   field: string,
 ): Promise<Value | undefined> {
-  if (given === undefined) return undefined;
+  if (text === undefined) return undefined;
   const refuse = (expected: string, found: string): never => {
     throw new CommandError(`${field}: expected ${expected}, found ${found}`, EXIT.usage);
   };
   // Node has already decoded the arguments, so the replacement character is the only trace of an invalid byte.
-  if (given.includes(REPLACEMENT)) {
-    const at = positionIn(given, given.indexOf(REPLACEMENT));
+  if (text.includes(REPLACEMENT)) {
+    const at = positionIn(text, text.indexOf(REPLACEMENT));
     refuse("UTF-8", `an invalid byte at ${at} (write \\ufffd if you mean that character)`);
   }
-  const source = given === "-" ? strictText(await buffer(process.stdin), field) : given;
+  const source = text === "-" ? strictText(await buffer(process.stdin), field) : text;
   const parsed = parseJson(source);
   if (parsed.type === "value") return parsed.value as Value;
   if (parsed.type === "rounded") return refuse(parsed.expected, parsed.found);
@@ -45,40 +45,40 @@ export function checkKey(key: string | undefined): string | undefined {
 }
 
 /** Parses a number; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
-export function numberArgument(given: string | undefined, flag: string): number | undefined {
-  return given === undefined ? undefined : checked(given, flag, "a number", Number.isFinite);
+export function numberArgument(text: string | undefined, flag: string): number | undefined {
+  return text === undefined ? undefined : checked(text, flag, "a number", Number.isFinite);
 }
 
 /** Parses an integer of at least `min`; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
-export function integerArgument(given: string, flag: string, min: number): number;
+export function integerArgument(text: string, flag: string, min: number): number;
 export function integerArgument(
-  given: string | undefined,
+  text: string | undefined,
   flag: string,
   min: number,
 ): number | undefined;
 export function integerArgument(
-  given: string | undefined,
+  text: string | undefined,
   flag: string,
   min: number,
 ): number | undefined {
-  if (given === undefined) return undefined;
+  if (text === undefined) return undefined;
   const expected = `an integer of at least ${min}`;
-  return checked(given, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
+  return checked(text, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
 }
 
 /** Converts a duration such as `1 min` or `1m30s` to the server's format. Other text is passed on for the server to refuse. */
-export function durationArgument(given: string): string;
-export function durationArgument(given: string | undefined): string | undefined;
-export function durationArgument(given: string | undefined): string | undefined {
-  return given === undefined ? undefined : `${durationOfText(given) ?? given}`;
+export function durationArgument(text: string): string;
+export function durationArgument(text: string | undefined): string | undefined;
+export function durationArgument(text: string | undefined): string | undefined {
+  return text === undefined ? undefined : `${durationOfText(text) ?? text}`;
 }
 
 function checked(
-  given: string,
+  input: string,
   flag: string,
   ...[expected, fits]: [expected: string, fits: (value: number) => boolean]
 ): number {
-  const text = given.trim();
+  const text = input.trim();
   if (text !== "" && fits(Number(text))) return Number(text);
   throw new CommandError(`${flag}: expected ${expected}, found ${text || "none"}`, EXIT.usage);
 }

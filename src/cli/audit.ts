@@ -2,7 +2,7 @@
 import type { KeyObject } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
-import { type ChainFields, macOf, readAuditKey } from "../server/audit-chain.ts";
+import { type ChainFields, macOf, readAuditKey } from "../server/access/audit-chain.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 

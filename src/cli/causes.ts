@@ -1,6 +1,6 @@
 /** `raftwork causes`, `raftwork` alone in a terminal, and the commands that take `--cause`. */
 import { setTimeout as delay } from "node:timers/promises";
-import type { CausesAnswer } from "../server/answers.ts";
+import type { CausesAnswer } from "../http/answers.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
 import {
   bulkOutcomes,

@@ -1,5 +1,5 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
-import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
+import type { ForkRunRequest, StartedAnswer } from "../http/answers.ts";
 import type { BulkRequest } from "../view/causes.ts";
 import { type ForkPreviewAnswer, previewTexts } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";

@@ -5,11 +5,11 @@ import type {
   MemberAnswer,
   TransferredAnswer,
   WorkflowsAnswer,
-} from "../server/answers.ts";
+} from "../http/answers.ts";
 import { byteText } from "../util/byte-text.ts";
 import { HELD_TEXT, hasBrokenLink, releaseWarning } from "../view/cluster.ts";
 import { lengthText } from "../view/format.ts";
-import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
+import { ApiClient, apiPath, type ServerFlags } from "./api-client.ts";
 import { durationArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
@@ -137,7 +137,7 @@ export interface MemberFlags extends ServerFlags, OutputFlags {
 /** Removes a node from the cluster permanently. @throws {CommandError} */
 export async function removeMember(nodeId: string, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  await client.request(pathOf("cluster", "members", nodeId), { isDelete: true });
+  await client.request(apiPath("cluster", "members", nodeId), { isDelete: true });
   write(flags, { nodeId, removed: true }, `${oneLine(nodeId)}  removed`);
 }
 

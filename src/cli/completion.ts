@@ -2,7 +2,7 @@
 import { type RootCommand, script } from "@bomb.sh/tab";
 import type Tab from "@bomb.sh/tab/commander";
 import type { Command } from "commander";
-import type { RunsAnswer, WorkflowsAnswer } from "../server/answers.ts";
+import type { RunsAnswer, WorkflowsAnswer } from "../http/answers.ts";
 import { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { requireDefault } from "./require-default.ts";

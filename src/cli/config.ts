@@ -8,13 +8,13 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { openKeys } from "../runtime/node-parts.ts";
 import { storedNodeId } from "../runtime/options/option-expansion.ts";
 import { type CheckedOptions, checkOptions } from "../runtime/options.ts";
-import { readAuditKey } from "../server/audit-chain.ts";
-import { Tokens } from "../server/tokens.ts";
+import { readAuditKey } from "../server/access/audit-chain.ts";
+import { Tokens } from "../server/access/tokens.ts";
 import { readTls } from "../transport/tls.ts";
 import { silentLogger } from "../util/logger.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { ConfigFlags } from "./main.ts";
-import { serveOptionsOf } from "./server-options.ts";
+import { loadServeOptions } from "./server-options.ts";
 
 /** One line of `config print`. */
 interface Row {
@@ -24,8 +24,8 @@ interface Row {
 }
 
 /** Prints each configured option with its source. */
-export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<void> {
-  const { found, warnings } = await readConfig(given);
+export async function printConfig(flags: ConfigFlags, isJson: boolean): Promise<void> {
+  const { found, warnings } = await readConfig(flags);
   warnings.forEach(warn);
   const rows: Row[] = [...OPTION_KINDS.keys()].flatMap((option) => {
     const one = found.get(option);
@@ -46,12 +46,12 @@ export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<
  *
  * @throws {InvalidArgumentError} if a node would not start with them.
  */
-export async function checkConfig(given: ConfigFlags): Promise<void> {
-  const { options, server, found, warnings } = await readConfig(given);
+export async function checkConfig(flags: ConfigFlags): Promise<void> {
+  const { options, server, found, warnings } = await readConfig(flags);
   warnings.forEach(warn);
   const checked = checkOptions(options, process.env);
   checked.warnings.forEach(warn);
-  const tokensFile = (await serveOptionsOf(server))?.auth?.tokensFile;
+  const tokensFile = (await loadServeOptions(server))?.auth?.tokensFile;
   if (tokensFile !== undefined) {
     const logger = {
       ...silentLogger,
@@ -74,8 +74,8 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
 }
 
 /** The directory must be usable or possible to create, and must not belong to another node. */
-function checkDirectory({ dataDir: given, nodeId, externalLog }: CheckedOptions): void {
-  const dataDir = given || tmpdir();
+function checkDirectory({ dataDir: input, nodeId, externalLog }: CheckedOptions): void {
+  const dataDir = input || tmpdir();
   let existing = resolve(dataDir);
   while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
   try {

@@ -5,7 +5,7 @@ import { CommandError, EXIT } from "./command-error.ts";
 import { contextNamed, readContexts, type ServerContext, writeContexts } from "./contexts.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
-import { urlsOf } from "./server-address.ts";
+import { parseUrls } from "./server-address.ts";
 import { oneLine, tableLines } from "./table.ts";
 
 const HEADINGS = [
@@ -51,7 +51,7 @@ export async function addContext(name: string, { url, tokenFile }: ServerFlags):
   if (url === undefined) {
     throw new CommandError("context add: expected --url with the address of a server", EXIT.usage);
   }
-  urlsOf(url, "--url");
+  parseUrls(url, "--url");
   const known = await readContexts(process.env);
   const context: ServerContext = {
     url,

@@ -25,8 +25,8 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the path of the contexts file in the user's configuration directory. */
 export function contextsFile(environment: Environment): string {
-  const { XDG_CONFIG_HOME: given, APPDATA: windows } = environment;
-  const folder = given || (process.platform === "win32" && windows) || join(homedir(), ".config");
+  const { XDG_CONFIG_HOME: input, APPDATA: windows } = environment;
+  const folder = input || (process.platform === "win32" && windows) || join(homedir(), ".config");
   return join(folder, "raftwork", "contexts.yaml");
 }
 

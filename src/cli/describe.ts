@@ -1,5 +1,5 @@
 /** `raftwork describe`: prints the status of a run, its timeline, its children and its variables. */
-import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
+import type { HistoryEventAnswer, RunAnswer } from "../http/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";

@@ -1,5 +1,5 @@
 /** `raftwork history`: prints the events of a run, one per line. */
-import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
+import type { HistoryEventAnswer, RunAnswer } from "../http/answers.ts";
 import { errorOfEvent, eventText } from "../view/events.ts";
 import { lengthText } from "../view/format.ts";
 import { occurrenceName, operationName } from "../view/operation-name.ts";

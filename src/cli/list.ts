@@ -1,5 +1,5 @@
 /** `raftwork list` and `raftwork count`: list runs, newest first, or count them. */
-import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
+import type { RunCountsAnswer, RunRow, RunsAnswer } from "../http/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { lengthText } from "../view/format.ts";
@@ -51,7 +51,7 @@ const STYLES: Readonly<Record<Mark, Style>> = {
 
 /** Lists runs. @throws {CommandError} */
 export async function list(flags: ListFlags): Promise<void> {
-  const query = { ...queryOf(flags), cause: flags.cause };
+  const query = { ...parseFilterFlags(flags), cause: flags.cause };
   const countMax = flags.all
     ? Number.POSITIVE_INFINITY
     : integerArgument(flags.limit, "--limit", 1);
@@ -81,7 +81,7 @@ export function styleOf(mark: Mark): Style {
 }
 
 /** Converts the filter flags to query parameters. @throws {CommandError} */
-export function queryOf(flags: SelectionFlags): Parameters {
+export function parseFilterFlags(flags: SelectionFlags): Parameters {
   const { status, workflow, prefix, attribute, needsLook, since, words = [] } = flags;
   const period = parsePeriod(flags.from ?? "", flags.to ?? "", Date.now());
   for (const flag of ["from", "to"] as const) {
@@ -102,12 +102,12 @@ export function queryOf(flags: SelectionFlags): Parameters {
     needsLook,
     q: words.length === 0 ? undefined : words.join(" "),
     ...period,
-    startedAfter: since === undefined ? undefined : timeOf(since),
+    startedAfter: since === undefined ? undefined : parseSince(since),
   };
 }
 
 /** A duration such as `2h` means that long ago. Anything else is parsed as a time. */
-function timeOf(since: string): number {
+function parseSince(since: string): number {
   const length = durationOfText(since.toLowerCase());
   const time =
     length === undefined ? parseTime(since) : Date.now() - parseDuration(length, "--since");
@@ -170,7 +170,7 @@ const GROUP_HEADINGS = [{ name: "RUNS", isFigure: true }, { name: "GROUP" }] as 
 
 /** Counts runs. @throws {CommandError} */
 export async function count(flags: CountFlags): Promise<void> {
-  const query = { ...queryOf(flags), by: flags.by };
+  const query = { ...parseFilterFlags(flags), by: flags.by };
   const client = await ApiClient.open(flags);
   const screen = new Screen();
   await screen.show(async (): Promise<Frame> => {

@@ -1,5 +1,5 @@
 /** `raftwork signal`, `update`, `query`, `resolve` and `reject`: messages to a run. */
-import type { MessageAnswer } from "../server/answers.ts";
+import type { MessageAnswer } from "../http/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { checkKey, jsonArgument } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";

@@ -1,7 +1,7 @@
 /** `raftwork queue list`, `describe`, `pause`, `resume` and `limit`: queues of runs. */
-import type { QueueAnswer, QueueLimitsAnswer, QueuesAnswer } from "../server/answers.ts";
+import type { QueueAnswer, QueueLimitsAnswer, QueuesAnswer } from "../http/answers.ts";
 import { limitsText } from "../view/queue.ts";
-import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
+import { ApiClient, apiPath, type ServerFlags } from "./api-client.ts";
 import { durationArgument, integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
@@ -57,7 +57,7 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   const client = await ApiClient.open(flags);
   const screen = new Screen();
   await screen.show(async () => {
-    const queue = await client.request<QueueAnswer>(pathOf("queues", name));
+    const queue = await client.request<QueueAnswer>(apiPath("queues", name));
     const warnings = await undefinedNotes(client, queue);
     if (flags.json) return { lines: jsonLines([queue]), notes: warnings };
     const { waiting, running, isPaused, keys } = queue;
@@ -79,16 +79,16 @@ export async function pauseQueue(
   flags: ServerFlags & OutputFlags,
 ): Promise<void> {
   const client = await ApiClient.open(flags);
-  await client.request(pathOf("queues", name, what), { body: {} });
+  await client.request(apiPath("queues", name, what), { body: {} });
   printDone(name, what === "pause" ? "paused" : "resumed", flags);
   await warnIfUndefined(client, name);
 }
 
 /** Sets the limits of a queue. @throws {CommandError} */
 export async function limitQueue(name: string, flags: LimitFlags): Promise<void> {
-  const limits = flags.reset === true ? null : limitsOf(flags);
+  const limits = flags.reset === true ? null : parseLimitFlags(flags);
   const client = await ApiClient.open(flags);
-  await client.request(pathOf("queues", name, "limits"), { body: { limits, merge: flags.merge } });
+  await client.request(apiPath("queues", name, "limits"), { body: { limits, merge: flags.merge } });
   printDone(name, limits === null ? "limits reset" : "limits set", flags);
   await warnIfUndefined(client, name);
 }
@@ -97,7 +97,7 @@ function printDone(name: string, done: string, { json }: OutputFlags): void {
   writeLines(json ? jsonLines([{ name, done: true }]) : [`${oneLine(name)}  ${done}`]);
 }
 
-function limitsOf(flags: LimitFlags): QueueLimitsAnswer {
+function parseLimitFlags(flags: LimitFlags): QueueLimitsAnswer {
   const { concurrency, rate, keyConcurrency, keyRate } = flags;
   const all = one("", concurrency, rate);
   const perKey = one("key-", keyConcurrency, keyRate);
@@ -138,7 +138,7 @@ async function undefinedNotes(client: ApiClient, queue: QueueAnswer): Promise<st
 
 async function warnIfUndefined(client: ApiClient, name: string): Promise<void> {
   // The change is done, so a failure of this read must not fail the command.
-  const queue = await client.request<QueueAnswer>(pathOf("queues", name)).catch(() => undefined);
+  const queue = await client.request<QueueAnswer>(apiPath("queues", name)).catch(() => undefined);
   const notes = queue === undefined ? [] : await undefinedNotes(client, queue);
   for (const note of notes) process.stderr.write(`${note}\n`);
 }

@@ -3,28 +3,28 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { readConfig } from "../config/index.ts";
 import { DataDirLockedError } from "../errors/index.ts";
+import type { RunAnswer, RunsAnswer } from "../http/answers.ts";
 import type { ActiveRun } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
+import { LIST_RUNS_MAX } from "../model/base/limits.ts";
 import type { RunEvent } from "../model/history-event.ts";
-import { LIST_RUNS_MAX } from "../model/limits.ts";
 import { parseRecording, RECORDING_TYPE } from "../model/recorded-history.ts";
 import { decodeRunEvents } from "../model/run-record.ts";
-import { historyKey, type RunName } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { historyKey, type RunName } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { openKeys } from "../runtime/node-parts.ts";
 import { checkEncryption } from "../runtime/options/encryption-options.ts";
 import { expandHome } from "../runtime/options/option-expansion.ts";
-import type { RunAnswer, RunsAnswer } from "../server/answers.ts";
 import { DataPaths } from "../storage/base/data-dir.ts";
 import { Overlay } from "../storage/group/overlay.ts";
 import type { GroupStore } from "../storage/group/store.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { NodeStore } from "../storage/node-store.ts";
-import { startOf } from "../testing/replay-history.ts";
+import { checkStart } from "../testing/replay-history.ts";
 import { invariant } from "../util/assert.ts";
 import { fileText } from "../util/file-text.ts";
 import { silentLogger } from "../util/logger.ts";
-import { loadState } from "../workflow/apply/state-host.ts";
+import { loadState } from "../workflow/apply/apply-loop.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
@@ -81,7 +81,7 @@ async function recordedRun(file: string): Promise<SourceRun> {
     // Do not quote a file of another kind: it may be a key file.
     if (!text.includes("raftwork history")) throw new Error("recordHistory did not write it");
     const events = parseRecording(text);
-    startOf(events);
+    checkStart(events);
     return { events, runNumber: null, pending: [], recorded: [], isComplete: false, file };
   } catch (error) {
     throw new CommandError(`Cannot read ${file}: ${(error as Error).message}`, EXIT.usage);
@@ -159,9 +159,9 @@ async function openStopped(dataDir: string, flags: SourceFlags): Promise<NodeSto
   }
   try {
     const { config: file, encryptionKeyFile: keyFile } = flags;
-    const given = keyFile === undefined ? {} : { "encryption.keyFile": keyFile };
+    const input = keyFile === undefined ? {} : { "encryption.keyFile": keyFile };
     const encryption = checkEncryption(
-      (await readConfig({ file, flags: given, prefix: "encryption." })).options.encryption,
+      (await readConfig({ file, flags: input, prefix: "encryption." })).options.encryption,
     );
     const logger = silentLogger;
     const { keys } = await openKeys({ encryption, dataDir, logger });

@@ -6,8 +6,8 @@ import { Console } from "node:console";
 import { isAbsolute, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NonDeterminismError, NonDurableAwaitError } from "../errors/index.ts";
-import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../model/names.ts";
-import { feedHistory, openReplay, startOf } from "../testing/replay-history.ts";
+import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { checkStart, feedHistory, openReplay } from "../testing/replay-history.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
@@ -16,7 +16,7 @@ import { EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type SourceFlags, type SourceRun, sourceRuns } from "./replay-sources.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
-import { workflowsOf } from "./start.ts";
+import { loadWorkflows } from "./start.ts";
 
 /** Flags of `replay`. */
 export interface ReplayFlags extends SourceFlags, OutputFlags {
@@ -56,7 +56,7 @@ export async function replay(
   // Whatever the workflows print must not mix with the report.
   globalThis.console = new Console(process.stderr);
   const registry = new Registry();
-  for (const workflow of await workflowsOf(module)) registry.add(workflow);
+  for (const workflow of await loadWorkflows(module)) registry.add(workflow);
   const report = new Report();
   for await (const result of replayAll(registry, sourceRuns(files, flags), flags)) {
     report.add(result);
@@ -73,7 +73,7 @@ export async function* replayAll(
   { skipUnknown }: Pick<ReplayFlags, "skipUnknown">,
 ): AsyncGenerator<ReplayResult> {
   for await (const run of runs) {
-    const { workflowId, workflowName, workflowVersion } = startOf(run.events);
+    const { workflowId, workflowName, workflowVersion } = checkStart(run.events);
     if (workflowName === SCHEDULE_WORKFLOW || workflowName === COMMAND_NAME) continue;
     if (skipUnknown && registry.newest(workflowName) === undefined) continue;
     const { runNumber, file } = run;

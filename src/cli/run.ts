@@ -1,5 +1,5 @@
 /** `raftwork run` starts a run; `raftwork result` and `run --wait` wait for a run and print its result. */
-import type { ResultAnswer, StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
+import type { ResultAnswer, StartedAnswer, StartRunRequest, Value } from "../http/answers.ts";
 import { parseDuration } from "../util/duration.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { durationArgument, jsonArgument, numberArgument } from "./arguments.ts";
@@ -34,10 +34,10 @@ export async function run(
   // The name itself may contain an @.
   const [, name = workflow, version] = /^(.+)@(\d+)$/.exec(workflow) ?? [];
   const valuesOf = async (
-    given: string | undefined,
+    text: string | undefined,
     field: string,
   ): Promise<Readonly<Record<string, Value>> | undefined> =>
-    (await jsonArgument(given, field)) as Readonly<Record<string, Value>> | undefined;
+    (await jsonArgument(text, field)) as Readonly<Record<string, Value>> | undefined;
   const body: StartRunRequest = {
     workflow: name,
     version: version === undefined ? undefined : Number(version),

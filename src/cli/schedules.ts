@@ -1,5 +1,5 @@
 /** `raftwork schedule`: lists, describes, triggers and changes schedules. */
-import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "../server/answers.ts";
+import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "../http/answers.ts";
 import { lengthText, timesText } from "../view/format.ts";
 import { ApiClient, type ServerFlags, schedulePath } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";

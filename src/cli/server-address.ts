@@ -44,8 +44,8 @@ export async function serverAddresses(
   directory: string = process.cwd(),
 ): Promise<ServerAddresses> {
   const { url, context, dataDir } = flags;
-  const given = Object.entries({ "--url": url, "--context": context, "--data-dir": dataDir });
-  const names = given.flatMap(([name, value]) => (value === undefined ? [] : [name]));
+  const entries = Object.entries({ "--url": url, "--context": context, "--data-dir": dataDir });
+  const names = entries.flatMap(([name, value]) => (value === undefined ? [] : [name]));
   if (names.length > 1) {
     throw new CommandError(`Expected one of ${names.join(" and ")}, found both`, EXIT.usage);
   }
@@ -99,16 +99,16 @@ async function ofConfiguration(
   return addresses(`${scheme}://${shown}:${port}${basePath}`, from);
 }
 
-function addresses(given: string, from: string | null): ServerAddresses {
-  return { urls: urlsOf(given, from ?? "default"), from };
+function addresses(text: string, from: string | null): ServerAddresses {
+  return { urls: parseUrls(text, from ?? "default"), from };
 }
 
 /** Parses comma-separated addresses. @throws {CommandError} if one is invalid. */
-export function urlsOf(given: string, from: string): URL[] {
-  return given.split(",").map((one) => urlOf(one.trim(), from));
+export function parseUrls(text: string, from: string): URL[] {
+  return text.split(",").map((one) => parseUrl(one.trim(), from));
 }
 
-function urlOf(text: string, from: string): URL {
+function parseUrl(text: string, from: string): URL {
   const full = /^[a-z][a-z+.-]*:\/\//i.test(text) ? text : `http://${text}`;
   const url = URL.canParse(full) ? new URL(full) : null;
   const hasLogin = url !== null && url.username + url.password !== "";

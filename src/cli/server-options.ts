@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { describeValue } from "../api/options.ts";
 import type { ServerConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { checkServeOptions, type ServeOptions } from "../server/serve-options.ts";
+import { checkServeOptions, type ServeOptions } from "../server/access/serve-options.ts";
 import { fileText } from "../util/file-text.ts";
 
 /**
@@ -11,16 +11,16 @@ import { fileText } from "../util/file-text.ts";
  *
  * @throws {InvalidArgumentError} naming the option.
  */
-export async function serveOptionsOf(config: ServerConfig): Promise<ServeOptions | null> {
+export async function loadServeOptions(config: ServerConfig): Promise<ServeOptions | null> {
   const { listen = true, certFile, keyFile, tls, ...plain } = config;
   if (!listen) return null;
   // The cast is safe: `checkServeOptions` refuses invalid values.
-  const options = { ...plain, tls: await tlsOf({ certFile, keyFile, tls }) } as ServeOptions;
+  const options = { ...plain, tls: await loadTls({ certFile, keyFile, tls }) } as ServeOptions;
   checkServeOptions(options);
   return options;
 }
 
-async function tlsOf({
+async function loadTls({
   certFile,
   keyFile,
   tls,

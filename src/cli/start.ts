@@ -10,22 +10,22 @@ import { readConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { checkOptions } from "../runtime/options.ts";
 import { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
+import type { ServeOptions } from "../server/access/serve-options.ts";
 import { serve } from "../server/serve.ts";
-import type { ServeOptions } from "../server/serve-options.ts";
 import { importModule } from "../util/import-module.cjs";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { ConfigFlags } from "./main.ts";
-import { serveOptionsOf } from "./server-options.ts";
+import { loadServeOptions } from "./server-options.ts";
 
 /** Opens the node; it stays open until SIGTERM or SIGINT. */
-export async function start(module: string, given: ConfigFlags): Promise<void> {
-  const { options, server, warnings } = await readConfig(given);
+export async function start(module: string, flags: ConfigFlags): Promise<void> {
+  const { options, server, warnings } = await readConfig(flags);
   // Log the warnings first: one of them may explain why the node fails to open.
   const { logger } = checkOptions(options, process.env);
   for (const warning of warnings) logger.warn({ warning }, "check this option");
-  const served = await serveOptionsOf(server);
-  const workflows = await workflowsOf(module);
+  const served = await loadServeOptions(server);
+  const workflows = await loadWorkflows(module);
   const exported = await load(module);
   // The exports of a CommonJS module are in its default export.
   const { interceptors } = { ...Object(exported["default"]), ...exported } as {
@@ -38,12 +38,12 @@ export async function start(module: string, given: ConfigFlags): Promise<void> {
     interceptors,
   });
   const count = workflows.length === 1 ? "1 workflow" : `${workflows.length} workflows`;
-  const where = served === null ? "" : `  ${await urlOf(runtime, served)}`;
+  const where = served === null ? "" : `  ${await startServer(runtime, served)}`;
   process.stdout.write(`${asTerminalText(runtime.nodeId)} is up: ${count}.${where}\n`);
 }
 
 /** Opens the server and returns its URL. If that fails, closes the node. */
-async function urlOf(runtime: WorkflowRuntime, options: ServeOptions): Promise<string> {
+async function startServer(runtime: WorkflowRuntime, options: ServeOptions): Promise<string> {
   try {
     return (await serve(runtime, options)).url;
   } catch (error) {
@@ -81,7 +81,7 @@ function tsxFor(path: string): string | null {
 }
 
 /** Imports a module and returns its workflows. @throws {InvalidArgumentError} if it exports none. */
-export async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
+export async function loadWorkflows(module: string): Promise<AnyWorkflow[]> {
   const exported = await load(module);
   const workflows = workflowsIn(exported);
   if (workflows.length === 0) {

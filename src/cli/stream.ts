@@ -1,5 +1,5 @@
 /** `raftwork stream`: prints what the steps of a run write to a stream. */
-import type { RunAnswer, StreamPartAnswer } from "../server/answers.ts";
+import type { RunAnswer, StreamPartAnswer } from "../http/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";

@@ -1,5 +1,5 @@
 /** Suggests the workflow or queue that was probably meant. */
-import type { QueuesAnswer, WorkflowsAnswer } from "../server/answers.ts";
+import type { QueuesAnswer, WorkflowsAnswer } from "../http/answers.ts";
 import { nearestName } from "../util/plain-name.ts";
 import type { ApiClient } from "./api-client.ts";
 import { CommandError } from "./command-error.ts";

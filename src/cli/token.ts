@@ -1,9 +1,9 @@
 /** `raftwork token create NAME`: generates a token for the HTTP server, and its line for the tokens file. */
 import { oneOf } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import type { Role } from "../server/answers.ts";
-import { RATE_FORMS, rateOfText } from "../server/rate-limits.ts";
-import { newToken, ROLES } from "../server/tokens.ts";
+import type { Role } from "../http/answers.ts";
+import { RATE_FORMS, rateOfText } from "../server/access/rate-limits.ts";
+import { newToken, ROLES } from "../server/access/tokens.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 
 /** Flags of `token create`. */
@@ -15,9 +15,9 @@ export interface TokenFlags {
 }
 
 /** Prints the token once; it is not stored. The instructions and the line for the file go to stderr. */
-export function createToken(name: string, given: TokenFlags): void {
-  const role = oneOf("--role", (given.role ?? "read") as Role, ROLES);
-  const { expires, rate } = given;
+export function createToken(name: string, flags: TokenFlags): void {
+  const role = oneOf("--role", (flags.role ?? "read") as Role, ROLES);
+  const { expires, rate } = flags;
   if (expires !== undefined && Number.isNaN(endOfTime(expires))) {
     throw new InvalidArgumentError({ field: "--expires", expected: TIME_FORMS, found: expires });
   }
@@ -25,7 +25,7 @@ export function createToken(name: string, given: TokenFlags): void {
     throw new InvalidArgumentError({ field: "--rate", expected: RATE_FORMS, found: rate });
   }
   const { token, line } = newToken({ name, role, expires, rate });
-  if (given.json) {
+  if (flags.json) {
     process.stdout.write(`${JSON.stringify({ token, line })}\n`);
     return;
   }

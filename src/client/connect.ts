@@ -5,7 +5,7 @@ import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { checkCallTimeout, type NewestWorkflow } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { RunClient, type RunClientOptions } from "../runtime/run-client.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import { secureIds } from "../util/ids.ts";
@@ -58,14 +58,14 @@ export class HttpClient extends RunClient implements RemoteClient {
     options: ConnectOptions,
     parts: Pick<RemoteServiceOptions, "scheduler" | "ids" | "pollMs">,
   ) {
-    const given = optionsObject("connect", options, {
+    const checked = optionsObject("connect", options, {
       known: ["urls", "token", "callTimeout", "fetch", "interceptors"],
     });
     const {
       token,
       callTimeout = "10s",
       fetch = (url, init) => globalThis.fetch(url, init),
-    } = given;
+    } = checked;
     if (typeof fetch !== "function") refuse("fetch", "a function", describeValue(fetch));
     if (token !== undefined && typeof token !== "function") checkToken(token);
     const callTimeoutMs = checkCallTimeout(
@@ -73,7 +73,7 @@ export class HttpClient extends RunClient implements RemoteClient {
       "connect",
     );
     const sender = new Sender({
-      urls: checkUrls(given.urls),
+      urls: checkUrls(checked.urls),
       token: async () =>
         token === undefined
           ? token
@@ -91,7 +91,7 @@ export class HttpClient extends RunClient implements RemoteClient {
       payloadBytesMax: Infinity,
       nodeId: "client",
       nodeIds: () => service.nodeIds(),
-      interceptors: checkInterceptors("connect.interceptors", given.interceptors),
+      interceptors: checkInterceptors("connect.interceptors", checked.interceptors),
     });
     this.#sender = sender;
     this.#service = service;
@@ -127,8 +127,8 @@ const ANY_WORKFLOW = {
   newest: () => undefined,
 } as unknown as RunClientOptions["registry"];
 
-function checkUrls(given: unknown): URL[] {
-  const urls: unknown = typeof given === "string" ? [given] : given;
+function checkUrls(input: unknown): URL[] {
+  const urls: unknown = typeof input === "string" ? [input] : input;
   if (!Array.isArray(urls) || urls.length === 0) {
     refuse("urls", "one or more URLs", Array.isArray(urls) ? "none" : describeValue(urls));
   }

@@ -4,9 +4,9 @@
 export { registerType } from "../api/register-type.ts";
 /** The errors of `raftwork`: the same classes, without loading the rest of it. */
 export * from "../errors/index.ts";
+/** Errors for refused requests. */
+export * from "../http/errors.ts";
 export { matchesError } from "../model/failure.ts";
 /** The argument of `registerType`. */
 export type { ValueType } from "../model/values/value-types.ts";
-/** Errors for refused requests. */
-export * from "../server/errors.ts";
 export { type ConnectOptions, connect, type RemoteClient } from "./connect.ts";

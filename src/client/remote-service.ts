@@ -14,17 +14,17 @@ import {
   ValidationError,
   WaitTimeoutError,
 } from "../errors/index.ts";
-import type { Outcome } from "../model/command.ts";
+import type * as http from "../http/answers.ts";
+import * as serverErrors from "../http/errors.ts";
+import { decodeInput, exactFailure, exactOf, failureFrom, payloadOf } from "../http/values.ts";
+import { ALL_RUNS } from "../model/base/names.ts";
+import type { Outcome } from "../model/commands/command.ts";
 import { errorOf } from "../model/failure.ts";
-import { ALL_RUNS } from "../model/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { RunConditions } from "../model/run-query.ts";
 import type { CountRequest } from "../model/run-tally.ts";
-import type { RunName } from "../model/state-keys.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
-import type * as http from "../server/answers.ts";
-import * as serverErrors from "../server/errors.ts";
-import { decodeInput, exactFailure, exactOf, failureFrom, payloadOf } from "../server/values.ts";
 import type { IdSource } from "../util/ids.ts";
 import { type Logger, silentLogger } from "../util/logger.ts";
 import { pathPart } from "../util/path-part.ts";
@@ -119,7 +119,7 @@ export class RemoteService implements api.WorkflowService {
       if (status === "completed") {
         const outcome = {
           type: "value",
-          payload: valueOf(answer, answer.areValuesHidden),
+          payload: visiblePayload(answer, answer.areValuesHidden),
         } as const;
         return { runNumber, status, outcome, reason: null };
       }
@@ -192,7 +192,7 @@ export class RemoteService implements api.WorkflowService {
     const body = { input: exactOf(request.input) };
     const call = { ...runCall(target, "queries", request.name), body };
     const answer = await this.#read<http.MessageAnswer>(call, bounds);
-    return valueOf(answer, answer.isHidden);
+    return visiblePayload(answer, answer.isHidden);
   }
 
   async startUpdate(
@@ -219,7 +219,7 @@ export class RemoteService implements api.WorkflowService {
         this.#pollBounds(bounds),
       );
       if (answer.updateId === undefined)
-        return { type: "value", payload: valueOf(answer, answer.isHidden) };
+        return { type: "value", payload: visiblePayload(answer, answer.isHidden) };
       if (isLast()) throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 });
     }
   }
@@ -303,7 +303,7 @@ export class RemoteService implements api.WorkflowService {
     const parts = answer.parts.map(({ type, step, chunk }) =>
       type === "reset"
         ? { type, step }
-        : { type, step, payload: valueOf({ value: chunk }, answer.areValuesHidden) },
+        : { type, step, payload: visiblePayload({ value: chunk }, answer.areValuesHidden) },
     );
     const runId = Buffer.from(`${answer.startedAt}`);
     return { runNumber: answer.runNumber, runId, parts, isLast: answer.next === null };
@@ -457,9 +457,9 @@ function filterOf({ statuses, workflowId, attributes, ...others }: RunConditions
     startedAfter: others.startedFrom,
     startedBefore: others.startedBefore,
   };
-  const given = Object.entries(filter).filter(([, one]) => one !== undefined && one !== null);
+  const entries = Object.entries(filter).filter(([, one]) => one !== undefined && one !== null);
   return JSON.stringify(
-    exactOf(encodePayload(Object.fromEntries(given), { field: "filter", limitBytes: Infinity })),
+    exactOf(encodePayload(Object.fromEntries(entries), { field: "filter", limitBytes: Infinity })),
   );
 }
 
@@ -475,7 +475,10 @@ function summaryOf(row: http.RunRow, leaderNodeId: string | null): RunSummary {
 }
 
 /** Returns the payload of a value. A hidden value must not pass for undefined. @throws {RoleTooLowError} */
-function valueOf({ value }: Pick<http.MessageAnswer, "value">, isHidden = false): Uint8Array {
+function visiblePayload(
+  { value }: Pick<http.MessageAnswer, "value">,
+  isHidden = false,
+): Uint8Array {
   if (!isHidden) return payloadOf(value);
   const expected = 'a token with role admin, because the server has values: "hidden"';
   throw new serverErrors.RequestRefusedError({ status: 403, expected, found: "a lower role" });

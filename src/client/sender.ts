@@ -6,8 +6,8 @@
  * goes only to the configured addresses.
  */
 import { RuntimeClosedError } from "../errors/index.ts";
-import { DEDUPE_WINDOW_MS } from "../model/limits.ts";
-import type { ProblemAnswer } from "../server/answers.ts";
+import type { ProblemAnswer } from "../http/answers.ts";
+import { DEDUPE_WINDOW_MS } from "../model/base/limits.ts";
 import { ChurnSet } from "../util/churn-map.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { type BoundedCall, callWithin } from "../workflow/calls/bounded-call.ts";

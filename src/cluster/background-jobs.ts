@@ -2,9 +2,9 @@
  * Background jobs of a cluster node. The leader manages membership, watches for missing definitions and detects unresponsive nodes. Every
  * member publishes its workflows and command level, and restricts proposals to the commands that all members know.
  */
-import { FIRST_COMMAND_LEVEL } from "../model/command-levels.ts";
-import { levelOfAll, type Members } from "../model/members.ts";
-import type { PublishedWorkflow } from "../model/published.ts";
+import { FIRST_COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+import { levelOfAll, type Members } from "../model/commands/members.ts";
+import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Transport } from "../transport/transport.ts";

@@ -141,8 +141,8 @@ class Bootstrap {
     const { join, candidates, self, book } = this.#options;
     const listed = others.map(({ address }) => address).filter((address) => address !== "");
     // Includes nodes that have contacted this one: discovery here may not know them.
-    const heard = candidates === null ? [] : [...candidates.addresses(), ...book.everywhere()];
-    const all = new Set([...join, ...listed, ...heard]);
+    const discovered = candidates === null ? [] : [...candidates.addresses(), ...book.everywhere()];
+    const all = new Set([...join, ...listed, ...discovered]);
     return [...all].filter((address) => address !== self.address);
   }
 

@@ -2,7 +2,7 @@
  * The cluster layer's view of this node's workflows. They may run in another thread, so changes return promises, and synchronous reads may
  * be slightly stale.
  */
-import type { PublishedWorkflow } from "../model/published.ts";
+import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
 import type { StepEndpoint } from "../workflow/leader/step-link.ts";
 import type { WatchedGroup } from "./definition-watch.ts";

@@ -7,7 +7,11 @@
  * state.
  */
 import type { WorkflowInUse } from "../machine/active-runs.ts";
-import { isPublished, type Published, type PublishedWorkflow } from "../model/published.ts";
+import {
+  isPublished,
+  type Published,
+  type PublishedWorkflow,
+} from "../model/commands/published.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { IntervalTimer } from "./interval-timer.ts";

@@ -6,7 +6,7 @@
  */
 import { setMaxListeners } from "node:events";
 import { PeerUnreachableError } from "../errors/index.ts";
-import { nameProblem } from "../model/names.ts";
+import { nameProblem } from "../model/base/names.ts";
 import type { HintFile } from "../storage/table/key-value-store.ts";
 import { isUnspecified, parseAddress } from "../transport/address.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -189,12 +189,6 @@ export class Gossip {
   }
 }
 
-// AddressBook combines three sources: the options, the members in the replicated state, and the addresses that nodes advertise. The newest
-// advertisement wins. Addresses are hints, never consensus data.
-//
-// Any caller can advertise anything, so the book is bounded: of the nodes that are neither members nor configured, it evicts the least
-// recently seen.
-
 /** Maximum number of nodes in the book that are neither members nor configured. */
 export const UNKNOWN_NODES_MAX = 64;
 /** Upper limit of an advertisement's time, in ms since 1970. No clock shows a later time. */
@@ -215,7 +209,13 @@ interface Advertisement extends KnownNode {
   readonly incarnation: number;
 }
 
-/** Addresses by node id. */
+/**
+ * AddressBook combines three sources: the options, the members in the replicated state, and the addresses that nodes advertise. The newest
+ * advertisement wins. Addresses are hints, never consensus data.
+ *
+ * Any caller can advertise anything, so the book is bounded: of the nodes that are neither members nor configured, it evicts the least
+ * recently seen.
+ */
 export class AddressBook {
   /** Advertisements by node id, the least recently seen first. */
   readonly #advertisements = new Map<string, Advertisement>();
@@ -409,9 +409,6 @@ class MissingMembers {
   }
 }
 
-// PeersFile stores the members' addresses beside the database, so that a restarted node finds members that are not at their configured
-// addresses. It is only a hint: rarely written, never synced, and safe to lose.
-
 interface PeersFileOptions {
   readonly file: HintFile;
   readonly scheduler: Scheduler;
@@ -424,7 +421,10 @@ const BETWEEN_WRITES_MS = 10_000;
 const BYTES_MAX = 1024 * 1024;
 const VERSION = 1;
 
-/** Reads and writes the file `PEERS`. */
+/**
+ * PeersFile stores the members' addresses beside the database, so that a restarted node finds members that are not at their configured
+ * addresses. It is only a hint: rarely written, never synced, and safe to lose.
+ */
 export class PeersFile {
   readonly #options: PeersFileOptions;
   #written = "";

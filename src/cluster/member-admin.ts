@@ -9,7 +9,7 @@ import {
   NoQuorumError,
   RuntimeClosedError,
 } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import type { Replica } from "../replica/replica.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { ONLY_GROUP } from "./form.ts";

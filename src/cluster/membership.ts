@@ -6,8 +6,8 @@
  * Only the time for which a voter has been unreachable starts again.
  */
 import type { MemberResult } from "../machine/effects.ts";
-import type { MemberChange, MemberJoin, MemberLeave } from "../model/command.ts";
-import { type Members, votersMaxOf } from "../model/members.ts";
+import type { MemberChange, MemberJoin, MemberLeave } from "../model/commands/command.ts";
+import { type Members, votersMaxOf } from "../model/commands/members.ts";
 import type { ConfChangeSingle } from "../raft/conf-change.ts";
 import type { Status } from "../raft/status.ts";
 import { NO_BYTES } from "../raft/types.ts";

@@ -1,9 +1,10 @@
 /** Requests and responses between nodes, and their encoding. */
 
 import { raftwork } from "../gen/raftwork.js";
-import { commandLevelFromWire } from "../model/command-levels.ts";
-import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
-import { LABELS } from "../model/members.ts";
+import { commandLevelFromWire } from "../model/commands/command-levels.ts";
+import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
+import { LABELS } from "../model/commands/members.ts";
+import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/commands/published.ts";
 import {
   list,
   type MessageCodec,
@@ -11,9 +12,8 @@ import {
   nullable,
   oneOf,
   optional,
-} from "../model/message-codec.ts";
-import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/published.ts";
-import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire.ts";
+} from "../model/wire/message-codec.ts";
+import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire/wire.ts";
 import type { CallOptions, Transport } from "../transport/transport.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
 

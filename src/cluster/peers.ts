@@ -1,5 +1,5 @@
 /** Selects the nodes with which this node exchanges frames. */
-import type { Members } from "../model/members.ts";
+import type { Members } from "../model/commands/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Peer } from "../transport/transport.ts";
 import type { AddressBook } from "./gossip.ts";

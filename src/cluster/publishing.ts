@@ -2,8 +2,13 @@
  * Publishing: each member reports its workflows, labels, `votersMax` and command level whenever the replicated state differs from them. The
  * leader writes the report to the log, so that every node, including a future leader, knows it.
  */
-import { haveSameOptions, LABELS_LEVEL, levelOfAll, type Member } from "../model/members.ts";
-import type { Published, PublishedWorkflow } from "../model/published.ts";
+import {
+  haveSameOptions,
+  LABELS_LEVEL,
+  levelOfAll,
+  type Member,
+} from "../model/commands/members.ts";
+import type { Published, PublishedWorkflow } from "../model/commands/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";

@@ -12,13 +12,13 @@ import {
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
-import type { Failure } from "../model/command.ts";
-import { COMMAND_LEVEL, PAYLOAD_LEVEL } from "../model/command-levels.ts";
+import type { Failure } from "../model/commands/command.ts";
+import { COMMAND_LEVEL, PAYLOAD_LEVEL } from "../model/commands/command-levels.ts";
+import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
+import type { Published } from "../model/commands/published.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
-import { type MessageCodec, messageCodec } from "../model/message-codec.ts";
-import type { Published } from "../model/published.ts";
 import { decodeLeniently, encodePayload } from "../model/values/payload-codec.ts";
+import { type MessageCodec, messageCodec } from "../model/wire/message-codec.ts";
 import {
   bytes,
   choice,
@@ -29,7 +29,7 @@ import {
   text,
   uint32,
   uint64,
-} from "../model/wire.ts";
+} from "../model/wire/wire.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
@@ -202,8 +202,6 @@ async function handlePrepare(
   }
   return encodePrepareAnswer(answer);
 }
-
-// ---- prepare messages and their encoding
 
 /** A request to validate an input. */
 export interface PrepareRequest {

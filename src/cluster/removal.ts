@@ -9,7 +9,7 @@ import {
   NoQuorumError,
   RuntimeClosedError,
 } from "../errors/index.ts";
-import type { Members } from "../model/members.ts";
+import type { Members } from "../model/commands/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -49,9 +49,9 @@ const RETRY_DELAY_MS = 50;
  */
 export async function handleLeave(
   nodeId: string,
-  { group, isHeard }: { readonly group: MemberGroup; readonly isHeard: () => Promise<boolean> },
+  { group, hasQuorum }: { readonly group: MemberGroup; readonly hasQuorum: () => Promise<boolean> },
 ): Promise<LeaveAnswer> {
-  if (!group.leads || !(await isHeard()) || !group.leads) return "again";
+  if (!group.leads || !(await hasQuorum()) || !group.leads) return "again";
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   if (member === undefined) return "notFound";
   const { replicaId } = member;
@@ -126,15 +126,15 @@ async function requestRemoval(
   { group, replica, scheduler, transport, leaderNodeId, abortSignal }: RemovalDependencies,
 ): Promise<LeaveAnswer> {
   /** Returns the promise's result, or false after the timeout. */
-  const withTimeout = async (asked: Promise<boolean>): Promise<boolean> => {
+  const withTimeout = async (request: Promise<boolean>): Promise<boolean> => {
     const waiting = new AbortController();
     const isOver = pause(scheduler, { pauseMs: timeoutMs, abortSignal: waiting.signal });
-    const answer = await Promise.race([asked, isOver.then(() => false)]);
+    const answer = await Promise.race([request, isOver.then(() => false)]);
     waiting.abort();
     return answer;
   };
   if (group.leads) {
-    return handleLeave(nodeId, { group, isHeard: () => withTimeout(reachesQuorum(replica)) });
+    return handleLeave(nodeId, { group, hasQuorum: () => withTimeout(reachesQuorum(replica)) });
   }
   const leader = leaderNodeId();
   if (leader === null) return "again";
@@ -192,11 +192,11 @@ interface StartingNode {
 export async function refuseRemoved(node: StartingNode): Promise<void> {
   const { transport, self, incarnation, clusterId, abortSignal } = node;
   const payload = HELLO_CODEC.encode({ self, incarnation, founding: "nothing" });
-  const asked = [...new Set(node.addresses)].filter(
+  const targets = [...new Set(node.addresses)].filter(
     (address) => address !== "" && address !== self.address,
   );
   const answers = await Promise.allSettled(
-    asked.map(async (address) => {
+    targets.map(async (address) => {
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
       return callHello(transport, address, call);
     }),

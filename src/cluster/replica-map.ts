@@ -2,7 +2,7 @@
  * ReplicaMap maps replica ids to node ids, from the members in the replicated state and from the senders of received messages. The latter
  * serves replicas that have no state yet.
  */
-import type { Members } from "../model/members.ts";
+import type { Members } from "../model/commands/members.ts";
 import type { Message } from "../raft/types.ts";
 import type { GroupMessage } from "../transport/transport.ts";
 

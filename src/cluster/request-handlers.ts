@@ -3,7 +3,7 @@
  * that a joining node must pass.
  */
 import { JoinRefusedError, RuntimeClosedError } from "../errors/index.ts";
-import { levelOfAll, type Member, type Members } from "../model/members.ts";
+import { levelOfAll, type Member, type Members } from "../model/commands/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { NodeStore } from "../storage/node-store.ts";
@@ -116,8 +116,8 @@ export class RequestHandlers {
       return this.#join(request, group);
     });
     transport.handle(METHODS.leave, async (payload) => {
-      const isHeard = (): Promise<boolean> => reachesQuorum(replica);
-      return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, isHeard }));
+      const hasQuorum = (): Promise<boolean> => reachesQuorum(replica);
+      return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, hasQuorum }));
     });
     transport.handle(METHODS.publish, async (payload, { from }) => {
       const request = PUBLISH_CODEC.decode(payload);

@@ -6,7 +6,7 @@
  */
 import { MalformedBytesError, SnapshotFailedError } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
-import { bytes, decodeWith, uint64 } from "../model/wire.ts";
+import { bytes, decodeWith, uint64 } from "../model/wire/wire.ts";
 import { type Message, makeMessage } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { OutgoingSnapshot } from "../replica/replica-host.ts";

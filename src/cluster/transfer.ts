@@ -8,7 +8,7 @@ import {
   RuntimeClosedError,
   TransferRefusedError,
 } from "../errors/index.ts";
-import { votersMaxOf } from "../model/members.ts";
+import { votersMaxOf } from "../model/commands/members.ts";
 import type { ProgressStatus, Status } from "../raft/status.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -165,8 +165,6 @@ async function requestTransfer(
     return { outcome: "again" };
   }
 }
-
-// ---- leadership in Raft
 
 interface RaftParts {
   readonly replica: Pick<Replica, "status" | "steer">;

@@ -4,7 +4,7 @@ import type { StepContext } from "../api/context.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { describeValue } from "../api/options.ts";
 import { CommandNotHandledError, InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 
 /** How long a node that has just opened gets to register a handler, in ms. Its program may have other things to initialize first. */

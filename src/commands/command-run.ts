@@ -13,9 +13,9 @@ import {
   ScopeTimeoutError,
   StepFailedError,
 } from "../errors/index.ts";
-import type { Failure } from "../model/command.ts";
+import { COMMAND_NAME } from "../model/base/names.ts";
+import type { Failure } from "../model/commands/command.ts";
 import { failureOf } from "../model/failure.ts";
-import { COMMAND_NAME } from "../model/names.ts";
 import type { CommandHandlers, CommandInput } from "./command-handlers.ts";
 
 /** A command and the nodes that must run it. */
@@ -57,7 +57,7 @@ export function commandWorkflow(handlers: CommandHandlers): CommandWorkflow {
         handle: (scoped, broadcast) => {
           hasStarted = true;
           const replies = broadcast.nodeIds.map((nodeId) => {
-            return replyOf(scoped, { ...broadcast, nodeId }, { handlers, lines: queues });
+            return runOnNode(scoped, { ...broadcast, nodeId }, { handlers, lines: queues });
           });
           return Promise.all(replies);
         },
@@ -71,7 +71,7 @@ export function commandWorkflow(handlers: CommandHandlers): CommandWorkflow {
 }
 
 /** Runs a command on one node, after that node's earlier commands, and returns the reply. */
-async function replyOf(
+async function runOnNode(
   ctx: WorkflowContext,
   { nodeId, timeoutMs, command, params, senderNodeId }: Broadcast & { readonly nodeId: string },
   { handlers, lines: queues }: { readonly handlers: CommandHandlers; readonly lines: NodeQueues },

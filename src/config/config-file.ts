@@ -147,10 +147,10 @@ interface Target {
 }
 
 /** Adds the options of one level. `prefix` is the path of the enclosing option. */
-function addObject(given: Record<string, unknown>, prefix: string, target: Target): void {
+function addObject(input: Record<string, unknown>, prefix: string, target: Target): void {
   const { keys = [] } = target;
   const paths = [...OPTION_KINDS.keys()].filter((path) => path.startsWith(prefix));
-  for (const [key, value] of Object.entries(given)) {
+  for (const [key, value] of Object.entries(input)) {
     const from = target.lineOf([...keys, key]);
     const name = plainName(`${prefix}${key}`);
     // `log` is a group of options, or short for `log.url`.

@@ -53,8 +53,8 @@ export class FoundOptions {
   }
 
   /** Sets an option unless it already has a value. `null` and `undefined` count as not set. @throws {InvalidArgumentError} */
-  add(path: string, given: unknown, from: string, source: OptionSource): void {
-    if (this.found.has(path) || given === undefined || given === null) return;
+  add(path: string, input: unknown, from: string, source: OptionSource): void {
+    if (this.found.has(path) || input === undefined || input === null) return;
     if (!path.startsWith(this.#prefix)) return;
     const kind = OPTION_KINDS.get(path) ?? "data";
     const field = `${path} (${from})`;
@@ -74,16 +74,16 @@ export class FoundOptions {
       return result;
     };
     let expanded: unknown;
-    if (kind === "path" && typeof given === "string") {
-      const written = given.trim();
+    if (kind === "path" && typeof input === "string") {
+      const written = input.trim();
       const isInUse = path === "dataDir" ? hasData : (file: string) => existsSync(resolve(file));
       const context = { field, isInUse, warnings: this.warnings };
       expanded = choosePath(written, () => expand(written), context);
     } else if (NAMES.has(path)) {
-      expanded = this.#deferring(() => mapTexts(given, expand)) ?? given;
-    } else expanded = mapTexts(given, expand);
+      expanded = this.#deferring(() => mapTexts(input, expand)) ?? input;
+    } else expanded = mapTexts(input, expand);
     // `${NAME:-}` leaves the option to the next source.
-    if (expanded === "" && given !== "") return;
+    if (expanded === "" && input !== "") return;
     const value = optionValue(expanded, kind, field);
     this.#deferring(() => checkUnambiguous(expanded, value, field));
     const warning = unitWarning(path, value, field);

@@ -103,17 +103,17 @@ export async function readConfig(sources: ConfigSources = {}): Promise<LoadedCon
   if (file !== undefined) await readConfigFile(resolve(directory, expandHome(file)), options);
   const loaded = { ...options.finish(), found: options.found, warnings: options.warnings };
   if (loaded.options.log === undefined) return loaded;
-  return { ...loaded, options: { ...loaded.options, log: await logOf(loaded) } };
+  return { ...loaded, options: { ...loaded.options, log: await loadLog(loaded) } };
 }
 
 /** Converts the options below `log` to a log. A module may have set `log` to the result of `postgresLog` itself. */
-async function logOf({ options, found }: LoadedConfig): Promise<RuntimeOptions["log"]> {
-  const given = options.log as unknown as PostgresLogOptions;
-  const { url, ...others } = given;
+async function loadLog({ options, found }: LoadedConfig): Promise<RuntimeOptions["log"]> {
+  const input = options.log as unknown as PostgresLogOptions;
+  const { url, ...others } = input;
   if (typeof url === "object" && Object.keys(others).length === 0) return url;
   const { postgresLog } = await import("../postgres/postgres-log.ts");
   try {
-    return postgresLog(given);
+    return postgresLog(input);
   } catch (error) {
     // Name the option and its source instead of the function's argument.
     const { field, message } = error as InvalidArgumentError;

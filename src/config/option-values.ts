@@ -18,32 +18,32 @@ const CHOICES: ReadonlyMap<string, string> = new Map([
 const DEPTH_MAX = 4;
 
 /** Converts an option's raw value according to its kind. @throws {InvalidArgumentError} */
-export function optionValue(given: unknown, kind: OptionKind, field: string): unknown {
-  if (typeof given === "string") return fromText(given, kind, field);
-  if (kind === "data") return discoveryOf(given, field);
-  if (kind === "signals" && Array.isArray(given)) {
-    return mapTexts(given, (name) => name.toUpperCase());
+export function optionValue(input: unknown, kind: OptionKind, field: string): unknown {
+  if (typeof input === "string") return fromText(input, kind, field);
+  if (kind === "data") return discoveryOf(input, field);
+  if (kind === "signals" && Array.isArray(input)) {
+    return mapTexts(input, (name) => name.toUpperCase());
   }
-  if (kind !== "nodes" || typeof given !== "object" || given === null) return given;
+  if (kind !== "nodes" || typeof input !== "object" || input === null) return input;
   // Nodes may be a list of strings, or a map from id to address.
-  if (!Array.isArray(given)) {
-    return Object.entries(given).map(([nodeId, address]) => ({ nodeId, address }));
+  if (!Array.isArray(input)) {
+    return Object.entries(input).map(([nodeId, address]) => ({ nodeId, address }));
   }
-  return given.flatMap((one: unknown) =>
+  return input.flatMap((one: unknown) =>
     typeof one === "string" ? fromText(one, kind, field) : [one],
   );
 }
 
-function fromText(given: string, kind: OptionKind, field: string): unknown {
-  const text = given.trim();
+function fromText(value: string, kind: OptionKind, field: string): unknown {
+  const text = value.trim();
   const refuse = (expected: string): never => {
-    throw new InvalidArgumentError({ field, expected, found: describeValue(given) });
+    throw new InvalidArgumentError({ field, expected, found: describeValue(value) });
   };
   switch (kind) {
     case "number":
       return numberOf(text) ?? refuse("a number");
     case "bytes":
-      return numberOf(text) ?? sizeOf(text, field) ?? refuse("bytes, or a size such as 4MiB");
+      return numberOf(text) ?? parseSize(text, field) ?? refuse("bytes, or a size such as 4MiB");
     case "duration":
       return numberOf(text) ?? durationOfText(text) ?? refuse(DURATION_FORMS);
     case "switch":
@@ -72,7 +72,7 @@ function numberOf(text: string): number | undefined {
   return Number.isFinite(value) ? value : undefined;
 }
 
-function sizeOf(text: string, field: string): number | undefined {
+function parseSize(text: string, field: string): number | undefined {
   const { digits, unitBytes } = sizeParts(text);
   const count = numberOf(digits);
   if (count === undefined) return undefined;
@@ -89,7 +89,7 @@ function dataOf(text: string, refuse: (expected: string) => never): unknown {
 }
 
 /** Converts the fields of discovery sources that are not text. */
-function discoveryOf(given: unknown, field: string): unknown {
+function discoveryOf(input: unknown, field: string): unknown {
   const sourceOf = (source: unknown): unknown => {
     if (!isData(source)) return source;
     const result = { ...source };
@@ -102,7 +102,7 @@ function discoveryOf(given: unknown, field: string): unknown {
     }
     return result;
   };
-  return Array.isArray(given) ? given.map(sourceOf) : sourceOf(given);
+  return Array.isArray(input) ? input.map(sourceOf) : sourceOf(input);
 }
 
 function listOf(text: string): string[] {

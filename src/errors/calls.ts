@@ -340,8 +340,8 @@ export class WaitTimeoutError extends RaftworkError {
   readonly retryable = true;
 
   /** `standstill` is the error that blocks the run on this node, or null. It becomes the `cause`. */
-  constructor(given: { workflowId: string; timeoutMs: number; standstill?: Error | null }) {
-    const { workflowId, timeoutMs, standstill = null } = given;
+  constructor(options: { workflowId: string; timeoutMs: number; standstill?: Error | null }) {
+    const { workflowId, timeoutMs, standstill = null } = options;
     const how =
       standstill === null
         ? "it is still running"
@@ -446,8 +446,6 @@ export class ForkRefusedError extends RaftworkError {
   }
 }
 
-// Errors of durable promises.
-
 /** The promise is already settled or has timed out. The call changed nothing. */
 export class PromiseSettledError extends RaftworkError {
   readonly code = "ERR_PROMISE_SETTLED";
@@ -475,8 +473,6 @@ export class PromiseNotFoundError extends RaftworkError {
   }
 }
 
-// Errors of schedules.
-
 /** There is no schedule with this id, or it has been deleted. */
 export class ScheduleNotFoundError extends RaftworkError {
   readonly code = "ERR_SCHEDULE_NOT_FOUND";
@@ -488,8 +484,6 @@ export class ScheduleNotFoundError extends RaftworkError {
     this.scheduleId = scheduleId;
   }
 }
-
-// Errors of broadcast commands.
 
 /** A node has no handler for a command: its program did not call `registerCommandHandler` for it. */
 export class CommandNotHandledError extends RaftworkError {

@@ -409,8 +409,6 @@ export class SagaFailedError extends RaftworkError {
   }
 }
 
-// Errors of graph workflows.
-
 /** A start or a graph node named a next node that does not exist. The result of that graph node was not committed. */
 export class UnknownGraphNodeError extends RaftworkError {
   readonly code = "ERR_UNKNOWN_GRAPH_NODE";

@@ -3,8 +3,8 @@ import { defineWorkflow, type WorkflowOptions, withWarnings } from "../api/defin
 import type { GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import type { StandardSchemaV1 } from "../api/standard-schema.ts";
-import { GRAPH_VENDOR } from "../model/names.ts";
-import { type GraphPlan, planOf } from "./graph-plan.ts";
+import { GRAPH_VENDOR } from "../model/base/names.ts";
+import { buildPlan, type GraphPlan } from "./graph-plan.ts";
 import { isPlain } from "./graph-state.ts";
 import type { Renewal } from "./interpreter.ts";
 import { Interpreter } from "./interpreter.ts";
@@ -47,7 +47,7 @@ type AnyGraphInput = GraphInput<unknown, Record<string, unknown>>;
  * ```
  */
 export function defineGraph<State, C>(options: GraphOptions<State, C>): GraphDefinition<State, C> {
-  const plan = planOf(options);
+  const plan = buildPlan(options);
   const { name, version, runTimeout, retention, queue, onFailure } = options;
   const rest = { name, version, runTimeout, retention, queue, onFailure };
   return graphWorkflow(rest, plan) as GraphDefinition<State, C>;

@@ -22,8 +22,6 @@ export interface Item {
   wasPutBack?: boolean;
 }
 
-// ---- joins
-
 /**
  * The joins of one run. A join starts automatically once all nodes in its list have ended and none of them is pending. A node that never
  * runs blocks the join only until nothing else is left to run.
@@ -94,8 +92,6 @@ export class Joins {
     return (this.#open.get(nodeName) ?? 0) === 0;
   }
 }
-
-// ---- ready items
 
 /** The start conditions of one node. */
 interface QueueRules {

@@ -3,7 +3,7 @@ import type { StepContext, StepOptions } from "../api/context.ts";
 import type { GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import {
   checkStepOptions,
   constantOptions,
@@ -78,7 +78,7 @@ const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "run", "name",
 export const EXECUTIONS_MAX = 1_000_000;
 
 /** Validates the options of a graph and returns its plan. @throws {InvalidArgumentError} naming the invalid part. */
-export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
+export function buildPlan<State, C>(options: GraphOptions<State, C>): GraphPlan {
   const input = optionsObject("defineGraph", options, { known: GRAPH_KEYS });
   const nodes = nodesOf(input.nodes);
   const names = [...nodes.keys()];
@@ -120,14 +120,14 @@ function nodesOf(input: unknown): ReadonlyMap<string, AnyGraphNode> {
   return new Map(
     nodes.map(([name, node]) => {
       assertWellFormed(name, "defineGraph.nodes: a name");
-      return [name, nodeOf(node, `defineGraph.nodes.${name}`)];
+      return [name, checkGraphNode(node, `defineGraph.nodes.${name}`)];
     }),
   );
 }
 
 /** Checks one node, given as a function, an object or an instance of a class. */
-export function nodeOf(input: unknown, field: string): AnyGraphNode {
-  if (typeof input === "function") return nodeOf({ execute: input }, field);
+export function checkGraphNode(input: unknown, field: string): AnyGraphNode {
+  if (typeof input === "function") return checkGraphNode({ execute: input }, field);
   if (typeof input !== "object" || input === null) {
     refuse(field, "a function, or an object with execute, run or flow", input);
   }
@@ -142,7 +142,7 @@ export function nodeOf(input: unknown, field: string): AnyGraphNode {
   }
   const { flow, compensate } = functions;
   const isClass = Object.getPrototypeOf(node) !== Object.prototype;
-  const body = bodyOf(node, field, isClass);
+  const body = findBody(node, field, isClass);
   if (body === "run") {
     const { run } = node;
     if (typeof run !== "function") refuse(`${field}.run`, "a function", run);
@@ -177,7 +177,7 @@ const BODIES = ["execute", "run", "flow"] as const;
 type Body = (typeof BODIES)[number];
 
 /** Returns the name of the function that does the node's work. A class with `execute` or `flow` may have a member `run` of its own. */
-function bodyOf(node: Readonly<Record<string, unknown>>, field: string, isClass: boolean): Body {
+function findBody(node: Readonly<Record<string, unknown>>, field: string, isClass: boolean): Body {
   const defined = BODIES.filter((name) => node[name] !== undefined);
   const [body, other] = isClass && defined.length > 1 ? defined.filter(isNotRun) : defined;
   if (body !== undefined && other === undefined) return body;

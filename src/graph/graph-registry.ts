@@ -21,16 +21,16 @@ import type {
 import { optionsObject } from "../api/options.ts";
 import type { StartOptions, WorkflowRun } from "../api/run.ts";
 import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { graphWorkflow } from "./define-graph.ts";
-import { type AnyGraphNode, EXECUTIONS_MAX, type GraphPlan, nodeOf } from "./graph-plan.ts";
+import { type AnyGraphNode, checkGraphNode, EXECUTIONS_MAX, type GraphPlan } from "./graph-plan.ts";
 import { type GraphReport, QUERIES } from "./graph-report.ts";
 import { refuse } from "./refuse.ts";
 
 type NodesGraph = GraphDefinition<unknown, Record<string, unknown>>;
 
 /** The part of the runtime that the registry uses. */
-interface GraphHost {
+interface GraphRuntime {
   register(definition: AnyWorkflow): void;
   /** Highest version of a workflow that any node of the cluster has; 0 when none has it. */
   versionOf(workflowName: string): number;
@@ -52,14 +52,14 @@ const PLACEHOLDER: AnyGraphNode = { concurrency: Number.POSITIVE_INFINITY, stepO
 
 /** The graph nodes of one runtime. */
 export class GraphNodeRegistry implements GraphRegistry {
-  readonly #host: GraphHost;
+  readonly #runtime: GraphRuntime;
   readonly #nodes = new Map<string, AnyGraphNode>();
   /** Runs that wait for a node to be registered. */
   readonly #waiting = new Set<() => void>();
   #graph: NodesGraph | null = null;
 
-  constructor(host: GraphHost) {
-    this.#host = host;
+  constructor(runtime: GraphRuntime) {
+    this.#runtime = runtime;
   }
 
   registerNode<State, Config>(
@@ -70,7 +70,7 @@ export class GraphNodeRegistry implements GraphRegistry {
       const found = 'only getName(); write a field, such as name: "resize"';
       throw new InvalidArgumentError({ field: `${field}: name`, expected: "a string", found });
     }
-    const checked = nodeOf(node, field);
+    const checked = checkGraphNode(node, field);
     for (const name of ["flow", "onFailure", "compensate", "concurrency", "cancellation"]) {
       const part: unknown = Reflect.get(node, name);
       if (part !== undefined) refuse(`${field}: ${name}`, "none: it belongs in defineGraph", part);
@@ -79,7 +79,7 @@ export class GraphNodeRegistry implements GraphRegistry {
     assertWellFormed(name, `${field}: name`);
     const version = checked.canStart === undefined ? 1 : GATED_VERSION;
     const advertised = defineWorkflow({ name: NODE_PREFIX + name, version }, async () => {});
-    this.#host.register(withWarnings(advertised, checked.warnings ?? []));
+    this.#runtime.register(withWarnings(advertised, checked.warnings ?? []));
     this.#nodes.set(name, checked);
     for (const listener of this.#waiting) listener();
     this.#waiting.clear();
@@ -94,12 +94,12 @@ export class GraphNodeRegistry implements GraphRegistry {
     const parsed = optionsObject("runtime.graph.startWorkflow", start, { known: START_KEYS });
     const { initialState, initialNodes, metadata, onNodeFailure, ...options } = parsed;
     const input = { initialState, initialNodes, metadata, onNodeFailure };
-    const run = await this.#host.start(this.#define(), input, options);
+    const run = await this.#runtime.start(this.#define(), input, options);
     return graphRunOf(run as WorkflowRun<State>);
   }
 
   getRun<State>(workflowId: string): GraphRun<State> {
-    return graphRunOf(this.#host.getRun(workflowId) as WorkflowRun<State>);
+    return graphRunOf(this.#runtime.getRun(workflowId) as WorkflowRun<State>);
   }
 
   #define(): NodesGraph {
@@ -121,12 +121,12 @@ export class GraphNodeRegistry implements GraphRegistry {
     };
     const graph = graphWorkflow({ name: GRAPH_NAME, version: 1 }, plan);
     this.#graph = graph;
-    this.#host.register(graph);
+    this.#runtime.register(graph);
     return graph;
   }
 
   #check(name: string): { readonly isGated?: true } {
-    const version = this.#host.versionOf(NODE_PREFIX + name);
+    const version = this.#runtime.versionOf(NODE_PREFIX + name);
     if (version === 0) throw new UnknownGraphNodeError({ nodeName: name, known: this.#names() });
     return version === GATED_VERSION ? { isGated: true } : {};
   }
@@ -149,8 +149,6 @@ const START_KEYS = [
   "attributes",
   "memo",
 ];
-
-// ---- the handle of a graph run
 
 /** Returns the handle of a graph run. It reads the graph's status by querying the run. */
 function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {

@@ -154,8 +154,6 @@ function listOf(items: readonly Item[]): GraphItem[] {
   }));
 }
 
-// ---- the Mermaid diagram
-
 /** Counts how often one node followed another. Keyed by the previous node's name (empty for the start), then by the next node's. */
 export type Edges = Map<string, Map<string, number>>;
 

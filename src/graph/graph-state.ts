@@ -146,7 +146,7 @@ function ownField(value: unknown, key: string): unknown {
  * Returns a copy that a node may modify.
  * @throws {UnserializableValueError} for a value that the log could not store either.
  */
-export function copyOf(value: unknown, field: string): unknown {
+export function copyValue(value: unknown, field: string): unknown {
   const copy = plainCopy(value, NO_LIMIT);
   if (copy !== NOT_PLAIN) return copy;
   return decodePayload(encodePayload(value, { field, limitBytes: NO_LIMIT }), field);

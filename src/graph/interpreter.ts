@@ -11,15 +11,15 @@ import type { StepContext, StepOptions } from "../api/context.ts";
 import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphConflict, GraphExecution } from "../api/graph.ts";
 import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
-import type { Failure } from "../model/command.ts";
+import { nameProblem } from "../model/base/names.ts";
+import type { Failure } from "../model/commands/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import { nameProblem } from "../model/names.ts";
 import type { Logger } from "../util/logger.ts";
-import type { GraphHost } from "../workflow/execution/graph-host.ts";
+import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import { type Item, Joins, ReadyItems } from "./graph-items.ts";
 import type { AnyGraphNode, GraphPlan } from "./graph-plan.ts";
 import { answerFor, countEdge, type Edges } from "./graph-report.ts";
-import { copyOf, GraphState, isPlain } from "./graph-state.ts";
+import { copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
   type Before,
@@ -27,7 +27,7 @@ import {
   type NextRules,
   nextItems,
   type Outcome,
-  outcomeOf,
+  parseOutcome,
 } from "./outcome.ts";
 
 /** The input of a run, apart from its first nodes. */
@@ -46,7 +46,7 @@ const GATE_OPTIONS: StepOptions = { retry: { maximumAttempts: 1 }, cancellation:
 /** One run of a graph. */
 export class Interpreter {
   readonly #ctx: GraphRunContext;
-  readonly #host: GraphHost;
+  readonly #support: GraphSupport;
   readonly #plan: GraphPlan;
   readonly #start: GraphRunStart;
   readonly #state: GraphState;
@@ -81,20 +81,20 @@ export class Interpreter {
 
   constructor(ctx: GraphRunContext, plan: GraphPlan, start: GraphRunStart) {
     this.#ctx = ctx;
-    this.#host = ctx.graphHost();
+    this.#support = ctx.graphHost();
     this.#plan = plan;
     this.#start = start;
     const { renewal } = start;
     this.#state = new GraphState(start.state, {
       reducers: plan.reducers,
-      rules: this.#host.rules,
+      rules: this.#support.rules,
       conflicts: renewal?.conflicts,
     });
     this.#joins = new Joins(plan.joins, renewal?.joined);
     this.#keys = new Set(renewal?.keys);
     this.#counts = new Map(renewal?.counts);
     this.#edges = new Map(renewal?.edges);
-    this.#startedCount = renewal?.begun ?? 0;
+    this.#startedCount = renewal?.started ?? 0;
     this.#age = renewal?.age ?? 0;
     this.#ready = new ReadyItems(plan.concurrency, (nodeName) => {
       const node = plan.nodeOf(nodeName);
@@ -108,7 +108,7 @@ export class Interpreter {
 
   /** Runs the graph from its first nodes and resolves with the final state. */
   async run(first: readonly NextItem[]): Promise<unknown> {
-    this.#host.showMetadata(this.#start.metadata);
+    this.#support.showMetadata(this.#start.metadata);
     this.#ctx.onSignal<string>("retryNode", (_ctx, id) => {
       this.#retry(id);
     });
@@ -121,7 +121,7 @@ export class Interpreter {
       edges: this.#edges,
       executed: this.#executed,
       started: this.#started,
-      payloadBytesMax: this.#host.payloadBytesMax,
+      payloadBytesMax: this.#support.payloadBytesMax,
     });
     if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
     for (const next of first) this.#add(next, null);
@@ -130,17 +130,17 @@ export class Interpreter {
       await this.#untilOver();
       if (this.#failure === null) return this.#state.value;
       const { error } = this.#failure;
-      await (this.#host.rules < 2 ? undoByRules1(this.#ctx, this.#done) : this.#undo(error));
+      await (this.#support.rules < 2 ? undoByRules1(this.#ctx, this.#done) : this.#undo(error));
       throw error;
     } finally {
-      this.#host.close();
+      this.#support.close();
     }
   }
 
   /** Waits until no node is left, or the graph is to be undone. @throws {WorkflowContinuedError} when it continues as new. */
   async #untilOver(): Promise<void> {
     // From rules 2 on, the undo waits for the running nodes.
-    const waitsForNodes = this.#host.rules < 2;
+    const waitsForNodes = this.#support.rules < 2;
     const isOver = (): boolean =>
       this.#failure === null ? this.#items.size === 0 : !waitsForNodes || this.#runningToUndo === 0;
     let continued: Error | null = null;
@@ -168,7 +168,7 @@ export class Interpreter {
     const { renewal } = this.#start;
     for (const gate of this.#gates.values()) gate.abort();
     let renewsBelow = Number.POSITIVE_INFINITY;
-    return this.#host.undo({
+    return this.#support.undo({
       cause,
       errors: renewal?.undoing?.errors.map((failure) => errorOf(failure)) ?? [],
       mayCompensate: this.#done.length + this.#runningToUndo > 0,
@@ -181,7 +181,7 @@ export class Interpreter {
         ]),
       between: (remaining, errors) => {
         if (!this.#ctx.history.continueAsNewSuggested || remaining >= renewsBelow) return;
-        if (this.#host.isCleaningUp) return;
+        if (this.#support.isCleaningUp) return;
         const undoing = {
           cause: failureOf(cause),
           errors: errors.slice(0, CARRIED_ERRORS_MAX).map((error) => failureOf(error)),
@@ -222,16 +222,16 @@ export class Interpreter {
       done: done.map(({ nodeName, config, data }) => ({ nodeName, config, data })),
       edges: this.#edges,
       conflicts: this.#state.conflicts,
-      begun: this.#startedCount,
+      started: this.#startedCount,
       age: this.#age,
       hasChildren:
         this.#start.renewal?.hasChildren === true ||
-        (this.#host.rules >= 2 && this.#host.hasChildren),
+        (this.#support.rules >= 2 && this.#support.hasChildren),
       undoing,
     };
     const input = { format: 1, state: this.#state.value, first: [], metadata, keepsDeadLetters };
     try {
-      const continued = this.#host.renew({ ...input, renewal });
+      const continued = this.#support.renew({ ...input, renewal });
       for (const gate of this.#gates.values()) gate.abort();
       return continued;
     } catch (error) {
@@ -245,7 +245,7 @@ export class Interpreter {
     if (this.#isTooLarge || this.#items.size === 0) return false;
     const status = historyStatusOf(this.#ctx.history);
     const isDue = status !== "fine" && this.#running === 0;
-    this.#isRenewing = isDue && !this.#host.isCleaningUp;
+    this.#isRenewing = isDue && !this.#support.isCleaningUp;
     return isDue ? this.#isRenewing : status === "full";
   }
 
@@ -333,7 +333,7 @@ export class Interpreter {
 
   /** Returns true for a registered node that has `canStart` and has not passed it. Under rules 1, its execution includes that wait. */
   #needsVerdict(item: Item): boolean {
-    if (this.#plan.registered === null || this.#host.rules < 2) return false;
+    if (this.#plan.registered === null || this.#support.rules < 2) return false;
     return (item.next.isGated === true || item.wasPutBack === true) && !this.#gates.delete(item);
   }
 
@@ -365,7 +365,7 @@ export class Interpreter {
     };
     const wait = (scoped: GraphRunContext): Promise<void> => {
       const verdict = scoped.step(nodeName, check, GATE_OPTIONS);
-      this.#host.hold(() => {
+      this.#support.hold(() => {
         const node = this.#registered(nodeName);
         const isHeld = node === undefined || verdictOf(node, this.#state.value, config) === "waits";
         return isHeld ? null : GATE_OPTIONS;
@@ -379,7 +379,7 @@ export class Interpreter {
   #registered(graphNode: string): AnyGraphNode | undefined {
     const node = this.#plan.registered?.get(graphNode);
     if (node !== undefined) return node;
-    this.#plan.registered?.onNext(this.#host.checkHeld);
+    this.#plan.registered?.onNext(this.#support.checkHeld);
     this.#warnOnce(
       this.#ctx,
       { graphNode },
@@ -430,16 +430,16 @@ export class Interpreter {
     if (node?.compensate !== undefined) this.#done.push({ node, nodeName, config, data });
     const { version } = this.#state;
     this.#state.apply(nodeName, outcome);
-    if (this.#state.version !== version) this.#host.checkHeld();
+    if (this.#state.version !== version) this.#support.checkHeld();
     const endedAt = this.#ctx.now();
     this.#executed.push(
       data === undefined
         ? { id, nodeName, previousNodeName, startedAt, endedAt }
         : { id, nodeName, previousNodeName, startedAt, endedAt, data },
     );
-    if (this.#host.countEvent("graphNodeCompleted")) {
+    if (this.#support.countEvent("graphNodeCompleted")) {
       const result = { durationMs: endedAt - item.since, data: copyForListener(data) };
-      this.#host.emit("graphNodeCompleted", { ...this.#eventOf(item), ...result });
+      this.#support.emit("graphNodeCompleted", { ...this.#eventOf(item), ...result });
     }
     this.#remove(item);
     if (this.#failure === null) {
@@ -459,24 +459,24 @@ export class Interpreter {
       this.#recordStart(item);
       return this.#ctx.scope(nodeName, async (scoped) => {
         const before = this.#before(nodeName);
-        return outcomeOf(await flow(withCalls(scoped, calls), before.state, config), before);
+        return parseOutcome(await flow(withCalls(scoped, calls), before.state, config), before);
       });
     }
-    if (item.next.isGated === true && this.#host.rules < 2) {
+    if (item.next.isGated === true && this.#support.rules < 2) {
       await this.#gate(item);
       item.state = "running";
       item.since = this.#ctx.now();
     }
     this.#recordStart(item);
     const known = this.#plan.registered === null ? node : this.#plan.registered.get(nodeName);
-    const outcome = this.#host.step<Outcome>(
+    const outcome = this.#support.step<Outcome>(
       nodeName,
       (step) => this.#attempt(step, item.next, calls),
       known && this.#stepOptionsOf(item.next, known),
       node.compensate !== undefined,
     );
     if (known === undefined) {
-      this.#host.hold(() => {
+      this.#support.hold(() => {
         const late = this.#registered(nodeName);
         return late === undefined ? null : this.#stepOptionsOf(item.next, late);
       });
@@ -493,7 +493,7 @@ export class Interpreter {
     const node = this.#plan.registered?.get(nodeName) ?? this.#plan.nodeOf(nodeName);
     const before = this.#before(nodeName);
     // An earlier attempt may have had an effect, so a later one must keep its idempotency key.
-    if (node?.canStart !== undefined && step.attempt === 1 && this.#host.rules >= 2) {
+    if (node?.canStart !== undefined && step.attempt === 1 && this.#support.rules >= 2) {
       if (verdictOf(node, before.state, config) !== "starts")
         return { seen: before.version, waits: true };
     }
@@ -502,9 +502,9 @@ export class Interpreter {
         this.#warnOnce(step, { nodeName, key }, CONTEXT_AS_STATE);
       }
     });
-    const state = copyOf(before.state, "the state");
-    const execute = (): unknown => node?.execute?.(ctx, state, copyOf(config, "config"));
-    const outcome = await this.#host.wrap(execute)(step);
+    const state = copyValue(before.state, "the state");
+    const execute = (): unknown => node?.execute?.(ctx, state, copyValue(config, "config"));
+    const outcome = await this.#support.wrap(execute)(step);
     if (outcome instanceof Error) {
       const warning = "the node counts as successful; throw the error to fail it";
       step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");
@@ -513,7 +513,7 @@ export class Interpreter {
     if ((outcome as Returned)?.globalState?.next === calls["next"]) {
       this.#warnOnce(step, { nodeName }, CONTEXT_AS_STATE);
     }
-    return outcomeOf(outcome, before);
+    return parseOutcome(outcome, before);
   }
 
   /**
@@ -526,7 +526,7 @@ export class Interpreter {
   ): StepOptions {
     const stepOptions =
       priority === undefined ? own : { ...own, priority: priority + (own.priority ?? 0) };
-    const concurrency = this.#host.nodeConcurrency;
+    const concurrency = this.#support.nodeConcurrency;
     if (concurrency === undefined || stepOptions.queue !== undefined) return stepOptions;
     const full = `raftwork:node${JSON.stringify([this.#ctx.workflowName, nodeName])}`;
     // A name that is too long would fail the node only where the limit is set.
@@ -549,8 +549,8 @@ export class Interpreter {
 
   #recordStart(item: Item): void {
     this.#started.push(item.next);
-    if (this.#host.countEvent("graphNodeStarted")) {
-      this.#host.emit("graphNodeStarted", this.#eventOf(item));
+    if (this.#support.countEvent("graphNodeStarted")) {
+      this.#support.emit("graphNodeStarted", this.#eventOf(item));
     }
   }
 
@@ -579,15 +579,15 @@ export class Interpreter {
     const { nodeName, config } = item.next;
     const reason = error instanceof Error ? error : new Error(String(error));
     const isStopped =
-      this.#failure !== null && this.#host.rules >= 2 && error instanceof CancelledError;
+      this.#failure !== null && this.#support.rules >= 2 && error instanceof CancelledError;
     const isCancelled = isStopped || this.#ctx.abortSignal.aborted;
-    if (!isCancelled && this.#host.countEvent("graphNodeFailed")) {
+    if (!isCancelled && this.#support.countEvent("graphNodeFailed")) {
       // Listeners get a copy, so that they cannot change what the graph sees.
       const result = {
         durationMs: this.#ctx.now() - item.since,
         error: errorOf(failureOf(reason)),
       };
-      this.#host.emit("graphNodeFailed", { ...this.#eventOf(item), ...result });
+      this.#support.emit("graphNodeFailed", { ...this.#eventOf(item), ...result });
     }
     item.state = isCancelled ? "cancelled" : "failed";
     item.error = isCancelled ? null : reason.message;
@@ -667,13 +667,11 @@ type Returned = { readonly globalState?: { readonly next?: unknown } | null } | 
 /** Never throws, because a listener must not change the run. The data of a flow node may be something that cannot be copied. */
 function copyForListener(data: unknown): unknown {
   try {
-    return copyOf(data, "data");
+    return copyValue(data, "data");
   } catch {
     return undefined;
   }
 }
-
-// ---- compensations
 
 /** An execution that can be undone. */
 interface Done {
@@ -703,8 +701,6 @@ async function undoByRules1(ctx: GraphRunContext, done: readonly Done[]): Promis
   );
 }
 
-// ---- continue-as-new
-
 /** From this history length, a run continues as new as soon as none of its nodes is running. */
 const RENEWED_EVENTS = 5000;
 /** Maximum number of errors of compensations that the next run reports. */
@@ -731,7 +727,7 @@ export interface Renewal {
   readonly done: readonly CarriedDone[];
   readonly edges: Edges;
   readonly conflicts: readonly GraphConflict[];
-  readonly begun: number;
+  readonly started: number;
   readonly age: number;
   /** True if an earlier run had a child when it continued. */
   readonly hasChildren?: boolean;

@@ -1,12 +1,12 @@
 /** The contexts of graph nodes: a step or workflow context, extended with the graph's members. */
 import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
-import type { GraphHost } from "../workflow/execution/graph-host.ts";
+import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import type { Item } from "./graph-items.ts";
 
 /** The context of the workflow that runs a graph. */
 export type GraphRunContext = TypedWorkflowContext<unknown, None, None, None> & {
-  graphHost(): GraphHost;
+  graphHost(): GraphSupport;
 };
 
 type Calls = Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 /** The outcome of one execution of a graph node, committed as one checkpoint. */
 import { optionsObject } from "../api/options.ts";
 import { UnknownGraphNodeError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { type Change, difference, isPlain } from "./graph-state.ts";
 import { refuse } from "./refuse.ts";
@@ -62,7 +62,7 @@ const NONE: readonly never[] = [];
  * Builds the outcome from a node's return value.
  * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming the invalid part.
  */
-export function outcomeOf(returned: unknown, before: Before): Outcome {
+export function parseOutcome(returned: unknown, before: Before): Outcome {
   const result = optionsObject(
     "the result of a graph node",
     (returned ?? {}) as ReturnedNode,
@@ -100,8 +100,8 @@ export function nextItems(input: unknown, rules: NextRules, field = "nextNodes")
 
 /** Returns null for a join that is named by one of its own nodes, because it starts automatically. */
 function nextItem(input: unknown, field: string, rules: NextRules): NextItem | null {
-  const given = optionsObject(field, input as Record<string, unknown>, NEXT_KEYS);
-  const { nodeName, config, delay, priority = 0, idempotencyKey } = given;
+  const checked = optionsObject(field, input as Record<string, unknown>, NEXT_KEYS);
+  const { nodeName, config, delay, priority = 0, idempotencyKey } = checked;
   if (typeof nodeName !== "string") refuse(`${field}.nodeName`, "a name", nodeName);
   const { isGated } = rules.check(nodeName);
   if (typeof priority !== "number" || !Number.isFinite(priority)) {

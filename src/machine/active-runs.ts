@@ -6,16 +6,14 @@
  * map of pending operations is allocated only when needed.
  */
 
-import type { Attribute } from "../model/attribute.ts";
-import { START_KEY } from "../model/command.ts";
-import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { START_KEY } from "../model/commands/command.ts";
 import {
   decodeQueueStarts,
   parseQueueKey,
   parseQueueStartsKey,
   QUEUE_RECORD_CODEC,
-} from "../model/queue-commands.ts";
-import type { RowTail, TailOwner } from "../model/row-tail.ts";
+} from "../model/commands/queue-commands.ts";
 import {
   decodeHistoryRecord,
   decodeOperationRecord,
@@ -23,8 +21,14 @@ import {
   type RunFlag,
   type RunRecord,
 } from "../model/run-record.ts";
-import { parseHistoryKey, parseOperationStateKey, type RunName } from "../model/state-keys.ts";
-import type { StateRow } from "../model/state-reader.ts";
+import type { Attribute } from "../model/state/attribute.ts";
+import type { RowTail, TailOwner } from "../model/state/row-tail.ts";
+import {
+  parseHistoryKey,
+  parseOperationStateKey,
+  type RunName,
+} from "../model/state/state-keys.ts";
+import type { StateRow } from "../model/state/state-reader.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../util/churn-map.ts";
 import { latin1Of } from "../util/slab.ts";
@@ -82,7 +86,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   readonly retentionMs: number | null;
   lastSeq: number;
   historyBytes: number;
-  parkedThrough: number | null;
+  suspendedThrough: number | null;
   /** History rows that are not on disk yet. */
   tail: RowTail | null = null;
   readonly #workflow: CountedWorkflow;
@@ -102,7 +106,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.lastSeq = run.lastSeq;
     this.historyBytes = run.historyBytes;
     this.#bits = run.flags | (run.cancelRequested ? CANCEL_REQUESTED : 0);
-    this.parkedThrough = run.parkedThrough;
+    this.suspendedThrough = run.suspendedThrough;
     this.pauseSeq = run.pauseSeq ?? null;
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
     // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
@@ -485,7 +489,7 @@ export function loadedRun(
     flags: record.flags,
     pauseSeq: record.pauseSeq,
     forkedTo: record.forkedTo,
-    parkedThrough: record.parkedThrough,
+    suspendedThrough: record.suspendedThrough,
     retentionMs: record.retentionMs,
   };
 }

@@ -6,6 +6,8 @@
  *
  * Invariants: a placeholder is resolved once. A child has one parent at a time.
  */
+
+import { isChildKey } from "../model/base/operation-key.ts";
 import {
   type ChildAdopt,
   type Command,
@@ -13,11 +15,10 @@ import {
   encodeCommand,
   type ForkOrigin,
   type RunStart,
-} from "../model/command.ts";
-import { isChildKey } from "../model/operation-key.ts";
-import { outboxKey } from "../model/run-links.ts";
+} from "../model/commands/command.ts";
+import { outboxKey } from "../model/commands/run-links.ts";
 import { RUN_FLAGS, type WorkflowHead } from "../model/run-record.ts";
-import type { RunName } from "../model/state-keys.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { APPLIED, NOT_PENDING, NOT_REACHED } from "./batch-changes.ts";

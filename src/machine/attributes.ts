@@ -3,17 +3,18 @@
  *
  * Invariant: `attribute/` has exactly one key for each value in a run's row, and no other keys.
  */
+
+import type { AttributesSet } from "../model/commands/command.ts";
+import { RUN_FLAGS } from "../model/run-record.ts";
 import {
   type Attribute,
   attributesKey,
   decodeAttributes,
   encodeAttributes,
   keysOfAttribute,
-} from "../model/attribute.ts";
-import type { AttributesSet } from "../model/command.ts";
-import { RUN_FLAGS } from "../model/run-record.ts";
-import type { RunName } from "../model/state-keys.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+} from "../model/state/attribute.ts";
+import type { RunName } from "../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";

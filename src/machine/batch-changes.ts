@@ -5,8 +5,8 @@
  * done. Rows that apply never reads (history, timers, indexes) are only listed.
  */
 import type { MalformedBytesError } from "../errors/index.ts";
-import type { RowTail } from "../model/row-tail.ts";
-import type { AppliedChanges, StateReader } from "../model/state-reader.ts";
+import type { RowTail } from "../model/state/row-tail.ts";
+import type { AppliedChanges, StateReader } from "../model/state/state-reader.ts";
 import { compareUtf8 } from "../util/utf8-order.ts";
 import type { ActiveRuns } from "./active-runs.ts";
 import type { CommandResult, Effect } from "./effects.ts";

@@ -2,14 +2,15 @@
  * Applies external calls to a run: Signal, PromiseSettled, Update, Cancel, Terminate, Pause and Resume. A repeated request id gets the
  * first outcome. A rejected call changes nothing except that its outcome is recorded.
  */
+
+import { historyLimitStatus } from "../model/base/limits.ts";
 import type {
   CallCommand,
   Cancel,
   MessageCall,
   PromiseSettled,
   TerminateCall,
-} from "../model/command.ts";
-import { historyLimitStatus } from "../model/limits.ts";
+} from "../model/commands/command.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges } from "./batch-changes.ts";

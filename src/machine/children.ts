@@ -5,25 +5,26 @@
  * applied in one log entry, so no later notification is needed. Closing the children of an ended parent is unbounded work, so it goes
  * through the outbox.
  */
+
+import type { RunStatusName } from "../model/base/names.ts";
+import { SCHEDULE_FORK, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import {
   type ChildEnded,
   INHERITED_CHILD_PREFIX,
   type ParentRef,
   type Signal,
-} from "../model/command.ts";
-import type { RunStatusName } from "../model/history-event.ts";
-import { SCHEDULE_FORK, SCHEDULE_WORKFLOW } from "../model/names.ts";
-import type { OutboxCall } from "../model/run-links.ts";
+} from "../model/commands/command.ts";
+import type { ChildRecord, OutboxCall } from "../model/commands/run-links.ts";
 import {
   decodeParent,
   encodeOutbox,
   encodeParent,
   outboxKey,
   parentKey,
-} from "../model/run-links.ts";
-import { type ChildRecord, commandOf } from "../model/run-record.ts";
-import type { RunName } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+} from "../model/commands/run-links.ts";
+import { commandOf } from "../model/run-record.ts";
+import type { RunName } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";

@@ -4,18 +4,16 @@
  * Effects notify the engine of state changes and carry no decisions. A node that misses them (at startup, or by installing a snapshot)
  * reads the state instead.
  */
-import type { Failure, QueueEntry } from "../model/command.ts";
-import type { RunEvent, RunStatusName } from "../model/history-event.ts";
-import type { HistorySize } from "../model/limits.ts";
-import type { Members } from "../model/members.ts";
-import type {
-  CallOutcome,
-  ChildRecord,
-  RequestKind,
-  RunFlag,
-  StartOutcome,
-} from "../model/run-record.ts";
-import type { RunName } from "../model/state-keys.ts";
+
+import type { HistorySize } from "../model/base/limits.ts";
+import type { RunStatusName } from "../model/base/names.ts";
+import type { Failure, QueueEntry } from "../model/commands/command.ts";
+import type { CallOutcome, RequestKind, StartOutcome } from "../model/commands/command-choices.ts";
+import type { Members } from "../model/commands/members.ts";
+import type { ChildRecord } from "../model/commands/run-links.ts";
+import type { RunEvent } from "../model/history-event.ts";
+import type { RunFlag } from "../model/run-record.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 
 export type { CallOutcome, StartOutcome };
 
@@ -66,7 +64,7 @@ export interface ActiveRun extends HistorySize {
   /** Bits of RUN_FLAGS. */
   readonly flags: number;
   /** Last seq it had consumed when the leader suspended it; null if it was never suspended, or an attempt has started since. */
-  readonly parkedThrough: number | null;
+  readonly suspendedThrough: number | null;
   /** Seq of the Pause after which it consumes no events; null if it is not paused. */
   readonly pauseSeq: number | null;
   /** Retention after its end, in ms; null to use the leader's options. */

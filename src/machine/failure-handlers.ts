@@ -5,11 +5,12 @@
  * the entry that applies the start removes it. All members must build the same bytes, so the input
  * is plain JSON, and its texts never change.
  */
-import type { Command, Failure, RunStart } from "../model/command.ts";
-import { decodeFailureHandler, encodeFailureHandler } from "../model/failure-handler.ts";
-import type { RunStatusName } from "../model/history-event.ts";
-import { NAME_BYTES_MAX, utf8Size } from "../model/names.ts";
-import { encodeOutbox, outboxKey } from "../model/run-links.ts";
+
+import type { RunStatusName } from "../model/base/names.ts";
+import { NAME_BYTES_MAX, utf8Size } from "../model/base/names.ts";
+import type { Command, Failure, RunStart } from "../model/commands/command.ts";
+import { decodeFailureHandler, encodeFailureHandler } from "../model/commands/failure-handler.ts";
+import { encodeOutbox, outboxKey } from "../model/commands/run-links.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";

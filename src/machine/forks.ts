@@ -6,8 +6,9 @@
  * and attempts and timeouts of pending operations count from there. Then come the messages that the source run received later, and the
  * outcomes that the fork keeps (workflow/calls/fork-plan.ts). A queued fork stops after the copied events until it is admitted.
  */
-import type { Resume, RunFork, StepAttemptFailed } from "../model/command.ts";
-import { isChildKey } from "../model/operation-key.ts";
+
+import { isChildKey } from "../model/base/operation-key.ts";
+import type { Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
@@ -16,8 +17,8 @@ import {
   isOpenFailure,
   unpackHistory,
 } from "../model/run-record.ts";
-import { historyKey, type RunName, requestKey, runKey } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { historyKey, type RunName, requestKey, runKey } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { changeAttributes } from "./attributes.ts";
@@ -124,7 +125,7 @@ class Fork {
     const run = startRun(this.#start(), head, changes, place ?? start.place);
     if (place !== undefined) {
       run.setFlag("queuedFork");
-      run.parkedThrough = copiedThrough;
+      run.suspendedThrough = copiedThrough;
     }
     const kept = this.#kept(copied);
     const waiting = this.#copy(run, copied, kept);

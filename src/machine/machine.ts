@@ -14,12 +14,17 @@
  * with `loadedOperation`. Finally it applies the batches after the applied index. After installing a snapshot, the host creates a new
  * machine and loads it the same way.
  */
-import { decodeBatch } from "../model/batch.ts";
-import type { RunRef, StreamWrite } from "../model/command.ts";
-import { ENVIRONMENT_CODEC, type EnvironmentSet, HOLD_CODEC, type Hold } from "../model/hold.ts";
-import type { Members } from "../model/members.ts";
-import { SCHEDULE_WORKFLOW } from "../model/names.ts";
-import type { Published } from "../model/published.ts";
+
+import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import type { RunRef, StreamWrite } from "../model/commands/command.ts";
+import {
+  ENVIRONMENT_CODEC,
+  type EnvironmentSet,
+  HOLD_CODEC,
+  type Hold,
+} from "../model/commands/hold.ts";
+import type { Members } from "../model/commands/members.ts";
+import type { Published } from "../model/commands/published.ts";
 import {
   decodeCommandOf,
   decodeMachineRecord,
@@ -36,9 +41,10 @@ import {
   operationStateKey,
   type RunName,
   requestKey,
-} from "../model/state-keys.ts";
-import type { StateReader } from "../model/state-reader.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+} from "../model/state/state-keys.ts";
+import type { StateReader } from "../model/state/state-reader.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
+import { decodeBatch } from "../model/wire/batch.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import type { TroubledRuns } from "./active-runs.ts";
 import {

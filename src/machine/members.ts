@@ -5,7 +5,12 @@
  * Invariants: a replica id is assigned once. A node id has one replica at a time, that of its highest incarnation. The last member cannot
  * leave. The lowest command level of the members never decreases, so all members support whatever a leader may propose.
  */
-import type { MemberChange, MemberJoin, MemberLeave, MemberPublish } from "../model/command.ts";
+import type {
+  MemberChange,
+  MemberJoin,
+  MemberLeave,
+  MemberPublish,
+} from "../model/commands/command.ts";
 import {
   haveSameOptions,
   levelOfAll,
@@ -14,10 +19,10 @@ import {
   type Members,
   NO_MEMBERS,
   REMOVED_MAX,
-} from "../model/members.ts";
-import { PUBLISHED_CODEC, type Published } from "../model/published.ts";
-import { MEMBERS_KEY, publishedKey } from "../model/state-keys.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+} from "../model/commands/members.ts";
+import { PUBLISHED_CODEC, type Published } from "../model/commands/published.ts";
+import { MEMBERS_KEY, publishedKey } from "../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { unreachable } from "../util/assert.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import type { MemberResult } from "./effects.ts";

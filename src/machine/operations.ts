@@ -4,6 +4,8 @@
  * Each has one row under `operation/`, and one under `timer/` while it has a deadline. For a timer the first write wins. For attempts the
  * higher number wins, and a lower or repeated one has no effect.
  */
+
+import { isPromiseKey } from "../model/base/operation-key.ts";
 import type {
   QueueEntry,
   StepAttemptFailed,
@@ -11,16 +13,15 @@ import type {
   StepHeartbeat,
   StepPlaced,
   TimerSet,
-} from "../model/command.ts";
-import { isPromiseKey } from "../model/operation-key.ts";
+} from "../model/commands/command.ts";
+import type { ChildRecord } from "../model/commands/run-links.ts";
 import {
-  type ChildRecord,
   decodeOperationRecord,
   encodeOperationRecord,
   type OperationRecord,
 } from "../model/run-record.ts";
-import { operationStateKey, timerKey } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { operationStateKey, timerKey } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./batch-changes.ts";
@@ -178,8 +179,8 @@ export function recordAttemptWorker(
  * leader load the run.
  */
 function unpark(run: MachineRun, changes: BatchChanges): void {
-  if (run.parkedThrough === null || run.parkedThrough < run.lastSeq) return;
-  run.parkedThrough = null;
+  if (run.suspendedThrough === null || run.suspendedThrough < run.lastSeq) return;
+  run.suspendedThrough = null;
   putRunRecord(run, changes);
 }
 

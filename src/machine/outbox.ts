@@ -1,7 +1,7 @@
 /** Applies Deliver: executes the calls that ended runs left in the outbox, and removes their rows. */
-import type { Deliver } from "../model/command.ts";
-import { decodeOutbox, outboxKey } from "../model/run-links.ts";
-import { readValue } from "../model/state-rows.ts";
+import type { Deliver } from "../model/commands/command.ts";
+import { decodeOutbox, outboxKey } from "../model/commands/run-links.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { APPLIED, type BatchChanges } from "./batch-changes.ts";
 import { applyCall } from "./calls.ts";
 import type { CommandResult } from "./effects.ts";

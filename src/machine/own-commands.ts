@@ -17,8 +17,8 @@ import {
   TIMEOUT_KEY,
   type TimerFired,
   type UpdateCompleted,
-} from "../model/command.ts";
-import type { RunName } from "../model/state-keys.ts";
+} from "../model/commands/command.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { adoptChild } from "./adoption.ts";
@@ -96,7 +96,7 @@ export function applyToRun(
     case "TimerCancelled":
       return cancelTimer(run, command.key, changes);
     case "RunParked":
-      return park(run, command, changes);
+      return suspend(run, command, changes);
     case "RunClosing":
       return close(run, changes);
     case "AttributesSet":
@@ -166,10 +166,10 @@ function fireTimer(
   return APPLIED;
 }
 
-function park(run: MachineRun, { seq }: RunParked, changes: BatchChanges): CommandResult {
+function suspend(run: MachineRun, { seq }: RunParked, changes: BatchChanges): CommandResult {
   if (seq > run.lastSeq) return NOT_REACHED;
-  if (run.parkedThrough !== null && seq <= run.parkedThrough) return REPEATED;
-  run.parkedThrough = seq;
+  if (run.suspendedThrough !== null && seq <= run.suspendedThrough) return REPEATED;
+  run.suspendedThrough = seq;
   putRunRecord(run, changes);
   changes.effects.push({ type: "runParked", run, seq });
   return APPLIED;

@@ -4,10 +4,10 @@
  *
  * Resuming extends the run timeout by the length of the pause, and immediately retries steps that are in a retry delay.
  */
-import { type Cancel, type Pause, type Resume, TIMEOUT_KEY } from "../model/command.ts";
+import { type Cancel, type Pause, type Resume, TIMEOUT_KEY } from "../model/commands/command.ts";
 import { decodeHistoryRecord } from "../model/run-record.ts";
-import { historyKey } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { historyKey } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";

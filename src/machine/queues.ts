@@ -12,7 +12,7 @@ import {
   type QueueSet,
   START_KEY,
   TIMEOUT_KEY,
-} from "../model/command.ts";
+} from "../model/commands/command.ts";
 import {
   encodeQueueStarts,
   QUEUE_CYCLE_CODEC,
@@ -24,10 +24,10 @@ import {
   queueRequests,
   queueStartsKey,
   type StartCounts,
-} from "../model/queue-commands.ts";
+} from "../model/commands/queue-commands.ts";
 import { decodeHistoryRecord } from "../model/run-record.ts";
-import { historyKey } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { historyKey } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NOT_PENDING } from "./batch-changes.ts";
@@ -81,8 +81,8 @@ export class StartTimes {
 
   /** Returns how many more runs may start now under a rate limit; negative if the limit was higher before. */
   capacityAt(now: number, { limit, perMs }: QueueRate): number {
-    const begin = this.#firstWhere((at) => (this.#times[at] ?? 0) > now - perMs);
-    const before = begin === this.#first ? this.#expired : (this.#sums[begin - 1] ?? 0);
+    const start = this.#firstWhere((at) => (this.#times[at] ?? 0) > now - perMs);
+    const before = start === this.#first ? this.#expired : (this.#sums[start - 1] ?? 0);
     return limit - (this.#all - before);
   }
 
@@ -306,7 +306,7 @@ export function waitingQueueEntry(run: Pick<ActiveRun, "pending">): QueueEntry |
 /** Seq of the last event that a run's function may consume, while the run is paused or is a fork that waits in a queue; otherwise null. */
 export function heldAt(run: ActiveRun): number | null {
   const isWaitingFork = run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
-  return isWaitingFork ? run.parkedThrough : run.pauseSeq;
+  return isWaitingFork ? run.suspendedThrough : run.pauseSeq;
 }
 
 /** Admits a waiting fork whatever the limits of its queue: it is cancelled and must clean up. Returns false for any other run. */

@@ -2,14 +2,14 @@
  * Deduplication of external calls. Each request id is stored with its first outcome, either for the dedupe window or for as long as the
  * run that accepted it is retained.
  */
-import type { CallCommand } from "../model/command.ts";
+import type { CallCommand } from "../model/commands/command.ts";
 import {
   decodeRequestRecord,
   encodeRequestRecord,
   type RequestRecord,
 } from "../model/run-record.ts";
-import { heldKey, type RunName, requestKey, requestTimeKey } from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+import { heldKey, type RunName, requestKey, requestTimeKey } from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE, OTHER_REQUEST } from "./batch-changes.ts";

@@ -17,14 +17,7 @@
  * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
  * parts, and the run record stores where the next part starts.
  */
-import type {
-  HeldRequests,
-  Retire,
-  RetiredRequest,
-  RetiredRun,
-  RunDelete,
-  RunDismiss,
-} from "../model/command.ts";
+
 import {
   DEDUPE_WINDOW_MS,
   FOREVER_MS,
@@ -32,7 +25,15 @@ import {
   RETIRE_ROWS_MAX,
   RETIRE_RUNS_MAX,
   type Retention,
-} from "../model/limits.ts";
+} from "../model/base/limits.ts";
+import type {
+  HeldRequests,
+  Retire,
+  RetiredRequest,
+  RetiredRun,
+  RunDelete,
+  RunDismiss,
+} from "../model/commands/command.ts";
 import {
   decodeRequestRecord,
   decodeRunRecord,
@@ -57,9 +58,9 @@ import {
   requestsBefore,
   runKey,
   statusKey,
-} from "../model/state-keys.ts";
-import type { KeyRange, StateRow } from "../model/state-reader.ts";
-import { type RowSource, readRow, readValue } from "../model/state-rows.ts";
+} from "../model/state/state-keys.ts";
+import type { KeyRange, StateRow } from "../model/state/state-reader.ts";
+import { type RowSource, readRow, readValue } from "../model/state/state-rows.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { forgetAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";

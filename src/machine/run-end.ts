@@ -4,9 +4,9 @@
  * The history of a small, short-lived run is packed into one row when it ends, so a run that starts and ends between two saves leaves a
  * third of the rows. Whether a history is packed depends only on the log.
  */
-import type { RunStatusName } from "../model/history-event.ts";
+import type { RunStatusName } from "../model/base/names.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
-import { historyKey, runKey, statusKey } from "../model/state-keys.ts";
+import { historyKey, runKey, statusKey } from "../model/state/state-keys.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";

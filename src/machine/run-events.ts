@@ -3,9 +3,13 @@
  *
  * Invariants: the seqs of a run are contiguous from 0, and each record stores the size of the history up to and including itself.
  */
-import { type Command, decodeCommand, encodeCommand, type RunStart } from "../model/command.ts";
+import {
+  type Command,
+  decodeCommand,
+  encodeCommand,
+  type RunStart,
+} from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
-import { RowTail } from "../model/row-tail.ts";
 import {
   decodeCommandOf,
   decodeHistoryRecord,
@@ -15,6 +19,7 @@ import {
   type RunRecord,
   setHistoryBytes,
 } from "../model/run-record.ts";
+import { RowTail } from "../model/state/row-tail.ts";
 import {
   closedKey,
   expiryKey,
@@ -24,7 +29,7 @@ import {
   type RunName,
   runKey,
   timerKey,
-} from "../model/state-keys.ts";
+} from "../model/state/state-keys.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
@@ -132,7 +137,7 @@ export function runningRecord(run: MachineRun, runId: Uint8Array = run.runId): R
     endSeq: null,
     historyBytes: null,
     cancelRequested: run.cancelRequested,
-    parkedThrough: run.parkedThrough,
+    suspendedThrough: run.suspendedThrough,
     retentionMs: run.retentionMs,
     firstSeq: 0,
     isPacked: false,

@@ -1,13 +1,13 @@
 /** Finds runs: active ones in memory, all others in the state. */
-import type { HistorySize } from "../model/limits.ts";
+import type { HistorySize } from "../model/base/limits.ts";
 import {
   decodeHead,
   decodeRunRecord,
   type RunRecord,
   type WorkflowHead,
 } from "../model/run-record.ts";
-import { headKey, type RunName, runKey } from "../model/state-keys.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+import { headKey, type RunName, runKey } from "../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import type { ActiveRuns } from "./active-runs.ts";
 import type { KnownIds } from "./batch-changes.ts";
 import { runningRecord } from "./run-events.ts";

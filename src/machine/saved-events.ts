@@ -4,7 +4,7 @@
  *
  * Invariants: a cached row equals the row on disk, so the result of apply does not depend on the cache. It holds only active runs.
  */
-import type { TailListener, TailOwner } from "../model/row-tail.ts";
+import type { TailListener, TailOwner } from "../model/state/row-tail.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 
 /** Interval between expirations, in ms of machine time. Runs that take longer are not packed. */

@@ -5,9 +5,10 @@
  * workflow is a conflict if the caller would get that run or be rejected because of it, but not if the caller requests a new run anyway.
  * Another version of the same workflow is not a conflict: an order charged by version 1 is not charged again by version 2.
  */
-import type { IfClosed, IfRunning } from "../model/command.ts";
-import type { RunStatusName } from "../model/history-event.ts";
-import type { StartOutcome } from "../model/run-record.ts";
+
+import type { RunStatusName } from "../model/base/names.ts";
+import type { IfClosed, IfRunning } from "../model/commands/command.ts";
+import type { StartOutcome } from "../model/commands/command-choices.ts";
 import { unreachable } from "../util/assert.ts";
 import type { StartResult } from "./effects.ts";
 

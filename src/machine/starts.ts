@@ -2,6 +2,8 @@
  * Applies RunStart by the policies of start-policy.ts and writes the rows of a new run. Includes debounce, continue-as-new,
  * signal-with-start and the fences of the status index.
  */
+
+import { historyLimitStatus } from "../model/base/limits.ts";
 import {
   type Command,
   type FirstSignal,
@@ -12,9 +14,8 @@ import {
   START_KEY,
   type TerminateRun,
   TIMEOUT_KEY,
-} from "../model/command.ts";
-import { RUN_STATUSES } from "../model/command-choices.ts";
-import { historyLimitStatus } from "../model/limits.ts";
+} from "../model/commands/command.ts";
+import { RUN_STATUSES } from "../model/commands/command-choices.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,
@@ -31,8 +32,8 @@ import {
   type RunName,
   requestKey,
   statusKey,
-} from "../model/state-keys.ts";
-import { readValue } from "../model/state-rows.ts";
+} from "../model/state/state-keys.ts";
+import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
 import { assignAttributes, attributesOf } from "./attributes.ts";
@@ -146,7 +147,7 @@ export function startRun(
     cancelRequested: false,
     flags: entry.command.onFailure === undefined ? 0 : RUN_FLAGS.hasFailureHandler,
     // A queued run need not be loaded until it is admitted.
-    parkedThrough: place === undefined ? null : 0,
+    suspendedThrough: place === undefined ? null : 0,
   });
   const { runNumber } = name;
   const { runsKept, chainFrom, chainStartedAt } = head;
@@ -264,9 +265,9 @@ function restartWait(
 ): void {
   const { command } = entry;
   // The run need not be loaded for this event.
-  const isParked = run.parkedThrough === run.lastSeq;
+  const isSuspended = run.suspendedThrough === run.lastSeq;
   appendEvent(run, entry, changes);
-  if (isParked) stayParked(run, changes);
+  if (isSuspended) staySuspended(run, changes);
   const { machineTime } = changes;
   const deadline = Math.max(machineTime, plannedStartTime(command, run.startedAt, machineTime));
   // A run that waits only for admission keeps its position if no delay remains.
@@ -295,8 +296,8 @@ function startAt(
   moveDeadline(run, timeout, { deadline: later(timeout.deadline, laterMs), changes });
 }
 
-function stayParked(run: MachineRun, changes: BatchChanges): void {
-  run.parkedThrough = run.lastSeq;
+function staySuspended(run: MachineRun, changes: BatchChanges): void {
+  run.suspendedThrough = run.lastSeq;
   putRunRecord(run, changes);
 }
 

@@ -5,11 +5,9 @@
  * once, however often it was proposed. No scan is needed: each stream and each writer links to the previous one. A stream's last row grows
  * until it reaches `ROW_BYTES`.
  */
-import type { StreamWrite } from "../model/command.ts";
-import { RETIRE_ROWS_MAX } from "../model/limits.ts";
-import { RUN_FLAGS } from "../model/run-record.ts";
-import type { RunName } from "../model/state-keys.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+
+import { RETIRE_ROWS_MAX } from "../model/base/limits.ts";
+import type { StreamWrite } from "../model/commands/command.ts";
 import {
   chunksInRow,
   decodeStreamUse,
@@ -27,7 +25,10 @@ import {
   streamsKey,
   streamUseKey,
   streamWriterKey,
-} from "../model/stream-commands.ts";
+} from "../model/commands/stream-commands.ts";
+import { RUN_FLAGS } from "../model/run-record.ts";
+import type { RunName } from "../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";

@@ -4,11 +4,11 @@
  * The state has no field for it. A node that applied the start of execution has it in memory. After a restart or a snapshot, and for
  * ended runs, it is read from the first events of the history.
  */
-import { type Command, START_KEY } from "../model/command.ts";
+import { type Command, START_KEY } from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { decodeRunEvent, decodeRunEvents, RUN_FLAGS } from "../model/run-record.ts";
-import { historyKey, type RunName } from "../model/state-keys.ts";
-import { type RowSource, readValue } from "../model/state-rows.ts";
+import { historyKey, type RunName } from "../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import type { ActiveRun } from "./effects.ts";
 import { plannedStartTime } from "./starts.ts";
 

@@ -6,8 +6,8 @@
  */
 import { SagaFailedError } from "../errors/index.ts";
 import { isOfBuiltIn } from "../util/built-in.ts";
-import type { Failure } from "./command.ts";
-import { utf8Size } from "./names.ts";
+import { utf8Size } from "./base/names.ts";
+import type { Failure } from "./commands/command.ts";
 import { classNamesOf, reviveError, SEPARATE_PROPERTIES } from "./values/error-revival.ts";
 import { decodePayload, encodeWithNotes, notesOf } from "./values/payload-codec.ts";
 

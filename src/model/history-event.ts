@@ -4,7 +4,7 @@
  * The seqs of a run are contiguous from 0, its RunStart. The last event of an ended run is its end; for a run that timed out, that is the
  * TimerFired of its timeout.
  */
-import type { Command } from "./command.ts";
+import type { Command } from "./commands/command.ts";
 
 /** One event of a run's history. */
 export interface RunEvent {
@@ -16,13 +16,3 @@ export interface RunEvent {
   /** Such as RunStart, Checkpoint, StepAttemptFailed, TimerFired, Signal or Cancel, or an end: Terminate, RunComplete, RunFail. */
   readonly command: Command;
 }
-
-/** The status of a run. */
-export type RunStatusName =
-  | "running"
-  | "completed"
-  | "failed"
-  | "cancelled"
-  | "terminated"
-  | "timedOut"
-  | "continuedAsNew";

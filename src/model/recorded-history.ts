@@ -3,7 +3,7 @@
  * the originals, byte for byte.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { decodeCommand, encodeCommand } from "./command.ts";
+import { decodeCommand, encodeCommand } from "./commands/command.ts";
 import type { RunEvent } from "./history-event.ts";
 
 /** Media type of a recording in the HTTP API. */
@@ -32,10 +32,13 @@ export function parseRecording(text: string, from = 0): RunEvent[] {
     const cause = found.includes("\0") ? "UTF-16 that was read as UTF-8" : quoted(found);
     throw invalidHistory(JSON.stringify(RECORDING_HEADER), cause);
   }
-  return lines.map((line, at) => eventOf(line, from + at));
+  return lines.map((line, at) => parseEvent(line, from + at));
 }
 
-function eventOf({ fields, number }: { fields: string[]; number: number }, seq: number): RunEvent {
+function parseEvent(
+  { fields, number }: { fields: string[]; number: number },
+  seq: number,
+): RunEvent {
   const [time, size, bytes = ""] = fields;
   const [machineTime, historyBytes] = [Number(time), Number(size)];
   if (!Number.isSafeInteger(machineTime) || !Number.isSafeInteger(historyBytes)) {

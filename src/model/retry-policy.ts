@@ -126,8 +126,8 @@ export function resolveRetryPolicy(
   return Object.freeze({
     initialIntervalMs,
     maximumIntervalMs,
-    maximumAttempts: attemptsOf(checked.maximumAttempts ?? 10, `${field}.maximumAttempts`),
-    backoffCoefficient: coefficientOf(
+    maximumAttempts: checkAttempts(checked.maximumAttempts ?? 10, `${field}.maximumAttempts`),
+    backoffCoefficient: checkCoefficient(
       checked.backoffCoefficient ?? 2,
       `${field}.backoffCoefficient`,
     ),
@@ -135,10 +135,13 @@ export function resolveRetryPolicy(
       checked.maximumDuration === undefined
         ? null
         : parseTimeLeft(checked.maximumDuration, `${field}.maximumDuration`),
-    jitter: jitterOf(checked.jitter ?? "equal", `${field}.jitter`),
-    whenExhausted: exhaustedOf(checked.whenExhausted ?? "fail", `${field}.whenExhausted`),
-    nonRetryableErrors: kindsOf(checked.nonRetryableErrors ?? [], `${field}.nonRetryableErrors`),
-    shouldRetry: hookOf(checked.shouldRetry, `${field}.shouldRetry`),
+    jitter: checkJitter(checked.jitter ?? "equal", `${field}.jitter`),
+    whenExhausted: checkOnExhausted(checked.whenExhausted ?? "fail", `${field}.whenExhausted`),
+    nonRetryableErrors: checkErrorKinds(
+      checked.nonRetryableErrors ?? [],
+      `${field}.nonRetryableErrors`,
+    ),
+    shouldRetry: checkHook(checked.shouldRetry, `${field}.shouldRetry`),
   });
 }
 
@@ -226,7 +229,7 @@ function resolveIntervals(
   return { initialIntervalMs, maximumIntervalMs };
 }
 
-function attemptsOf(value: unknown, field: string): number {
+function checkAttempts(value: unknown, field: string): number {
   const fits = value === Infinity || (Number.isInteger(value) && Number(value) >= 1);
   if (typeof value === "number" && fits) return value;
   throw new InvalidArgumentError({
@@ -236,7 +239,7 @@ function attemptsOf(value: unknown, field: string): number {
   });
 }
 
-function coefficientOf(value: unknown, field: string): number {
+function checkCoefficient(value: unknown, field: string): number {
   if (typeof value === "number" && Number.isFinite(value) && value >= 1) return value;
   throw new InvalidArgumentError({
     field,
@@ -245,7 +248,7 @@ function coefficientOf(value: unknown, field: string): number {
   });
 }
 
-function jitterOf(value: unknown, field: string): "none" | "full" | "equal" {
+function checkJitter(value: unknown, field: string): "none" | "full" | "equal" {
   if (value === "none" || value === "full" || value === "equal") return value;
   throw new InvalidArgumentError({
     field,
@@ -254,12 +257,12 @@ function jitterOf(value: unknown, field: string): "none" | "full" | "equal" {
   });
 }
 
-function exhaustedOf(value: unknown, field: string): "fail" | "pause" {
+function checkOnExhausted(value: unknown, field: string): "fail" | "pause" {
   if (value === "fail" || value === "pause") return value;
   throw new InvalidArgumentError({ field, expected: '"fail" or "pause"', found: shown(value) });
 }
 
-function kindsOf(
+function checkErrorKinds(
   value: ResolvedRetryPolicy["nonRetryableErrors"],
   field: string,
 ): ResolvedRetryPolicy["nonRetryableErrors"] {
@@ -277,7 +280,7 @@ function kindsOf(
   });
 }
 
-function hookOf(
+function checkHook(
   value: RetryPolicy["shouldRetry"],
   field: string,
 ): ResolvedRetryPolicy["shouldRetry"] {

@@ -23,11 +23,9 @@
 import { InvalidArgumentError } from "../errors/index.ts";
 import { invariant } from "../util/assert.ts";
 import { compareUtf8 } from "../util/utf8-order.ts";
-import { type Attribute, parseAttributeKey, runsBetween, runsWithValue } from "./attribute.ts";
-import { RUN_STATUSES } from "./command-choices.ts";
-import type { RunStatusName } from "./history-event.ts";
-import { END_OF_ID } from "./key-parts.ts";
-import { LIST_EXAMINED_MAX } from "./limits.ts";
+import { LIST_EXAMINED_MAX } from "./base/limits.ts";
+import type { RunStatusName } from "./base/names.ts";
+import { RUN_STATUSES } from "./commands/command-choices.ts";
 import {
   type AttributeCondition,
   isRequested,
@@ -41,13 +39,20 @@ import {
 } from "./run-query.ts";
 import { decodeRunRecord } from "./run-record.ts";
 import {
+  type Attribute,
+  parseAttributeKey,
+  runsBetween,
+  runsWithValue,
+} from "./state/attribute.ts";
+import { END_OF_ID } from "./state/key-parts.ts";
+import {
   type PositionSpan,
   parseRunKey,
   positionsWithin,
   type RunName,
   runPosition,
-} from "./state-keys.ts";
-import type { KeyRange, StateRow } from "./state-reader.ts";
+} from "./state/state-keys.ts";
+import type { KeyRange, StateRow } from "./state/state-reader.ts";
 
 /** A filter and the page to return. */
 export interface RunQuery extends RunConditions {
@@ -365,7 +370,7 @@ function newestFirst(positions: string[]): readonly string[] {
 
 /** Returns the cursor after the run at `position`, for the filter that `filter` describes. */
 export function encodeCursor(position: string, filter: string): string {
-  return Buffer.from(`${checkOf(position, filter)}${position}`).toString("base64url");
+  return Buffer.from(`${checksum(position, filter)}${position}`).toString("base64url");
 }
 
 /** Returns the position of a cursor. @throws {InvalidArgumentError} if it is invalid or belongs to another filter. */
@@ -383,7 +388,7 @@ export function decodeCursor(cursor: string, filter: string): string {
 const CHECK_DIGITS = 8;
 
 /** 32-bit FNV-1a. It detects mistakes, not forgery. */
-function checkOf(position: string, filter: string): string {
+function checksum(position: string, filter: string): string {
   let hash = 0x811c9dc5;
   for (const byte of Buffer.from(`${filter}\u0000${position}`)) {
     hash = Math.imul(hash ^ byte, 0x01000193);

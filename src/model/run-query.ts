@@ -1,19 +1,19 @@
 /** Filters for listing and counting runs, and the test whether a run matches. */
 
 import { compareUtf8 } from "../util/utf8-order.ts";
-import type { Attribute } from "./attribute.ts";
+import type { RunStatusName } from "./base/names.ts";
+import { SCHEDULE_WORKFLOW } from "./base/names.ts";
+import type { Attribute } from "./state/attribute.ts";
 import {
   keysOfValues,
   runsBetween,
   runsWithValue,
   type SingleValue,
   type ValueRange,
-} from "./attribute.ts";
-import type { RunStatusName } from "./history-event.ts";
-import { allWith } from "./key-parts.ts";
-import { SCHEDULE_WORKFLOW } from "./names.ts";
-import { type PositionSpan, parseStatusKey, type RunName, runsOf } from "./state-keys.ts";
-import type { KeyRange } from "./state-reader.ts";
+} from "./state/attribute.ts";
+import { allWith } from "./state/key-parts.ts";
+import { type PositionSpan, parseStatusKey, type RunName, runsOf } from "./state/state-keys.ts";
+import type { KeyRange } from "./state/state-reader.ts";
 
 /** An exact workflow id, or a prefix. */
 export type IdCondition = { readonly id: string } | { readonly prefix: string };
@@ -130,8 +130,8 @@ export function recordsWith(query: IdCondition): KeyRange {
 /** Returns a string that identifies a filter: equal filters give the same string, different filters different ones. */
 export function textOfConditions(query: RunConditions): string {
   const { statuses, workflowName, workflowVersion, startedFrom, startedBefore } = query;
-  const asked = statuses === null ? null : [...new Set(statuses)].toSorted();
-  const filter: unknown[] = [asked, workflowName, workflowVersion, startedFrom, startedBefore];
+  const requested = statuses === null ? null : [...new Set(statuses)].toSorted();
+  const filter: unknown[] = [requested, workflowName, workflowVersion, startedFrom, startedBefore];
   if (query.needsLook === true) filter.push("needsLook");
   if (query.workflowId !== undefined) filter.push(query.workflowId);
   if (query.attributes !== undefined) filter.push({ attributes: query.attributes });

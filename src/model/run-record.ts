@@ -1,27 +1,25 @@
 /**
- * The records that the state machine stores under the keys of model/state-keys.ts, and their encodings: runs, operations, requests, heads
+ * The records that the state machine stores under the keys of model/state/state-keys.ts, and their encodings: runs, operations, requests, heads
  * and history events. Also defines the flags of a run.
  *
  * Decoding validates everything once.
  */
+
 import { raftwork } from "../gen/raftwork.js";
 import { BRIEF, UNTIL_SAVED } from "../util/slab.ts";
-import {
-  type ChildPolicy,
-  type Command,
-  decodeCommand,
-  type Failure,
-  type QueueEntry,
-} from "./command.ts";
-import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./command-choices.ts";
-import { failureFromWire, failureToWire } from "./failure-wire.ts";
-import type { RunEvent, RunStatusName } from "./history-event.ts";
-import { encodeMessage } from "./message-writer.ts";
-import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
-import { childPolicyFromWire, childPolicyToWire } from "./run-links.ts";
-import { decodeUsual } from "./run-wire.ts";
-import type { RunName } from "./state-keys.ts";
-import { type Cursor, readVarint, varintSize } from "./varint.ts";
+import type { RunStatusName } from "./base/names.ts";
+import { type Command, decodeCommand, type Failure, type QueueEntry } from "./commands/command.ts";
+import type { CallOutcome, RequestKind, StartOutcome } from "./commands/command-choices.ts";
+import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./commands/command-choices.ts";
+import { failureFromWire, failureToWire } from "./commands/failure-wire.ts";
+import { queueEntryFromWire, queueEntryToWire } from "./commands/queue-commands.ts";
+import type { ChildRecord } from "./commands/run-links.ts";
+import { childPolicyFromWire, childPolicyToWire } from "./commands/run-links.ts";
+import { decodeUsual } from "./commands/run-wire.ts";
+import type { RunEvent } from "./history-event.ts";
+import type { RunName } from "./state/state-keys.ts";
+import { encodeMessage } from "./wire/message-writer.ts";
+import { type Cursor, readVarint, varintSize } from "./wire/varint.ts";
 import {
   choice,
   decodeWith,
@@ -33,7 +31,7 @@ import {
   text,
   uint32,
   uint64,
-} from "./wire.ts";
+} from "./wire/wire.ts";
 
 /** One run. Its input is history seq 0, its result the event at `endSeq`. */
 export interface RunRecord {
@@ -53,7 +51,7 @@ export interface RunRecord {
   /** Cancellation was requested. */
   readonly cancelRequested: boolean;
   /** Last seq it had consumed when the leader suspended it; null if it was never suspended. */
-  readonly parkedThrough: number | null;
+  readonly suspendedThrough: number | null;
   /** Retention after its end, in ms; null to use the leader's options. */
   readonly retentionMs: number | null;
   /** First remaining event: 0, except while a long history is being deleted in parts. */
@@ -96,48 +94,6 @@ export interface OperationRecord {
   /** While the run waits to start, later starts with this key join it. */
   readonly debounceKey?: string | undefined;
 }
-
-/** A child that has not ended. */
-export interface ChildRecord extends RunName {
-  readonly policy: ChildPolicy;
-}
-
-/** Outcome of a start call. Stored under its request id, and returned again for a retry. */
-export type StartOutcome =
-  | "started"
-  | "existing"
-  | "alreadyRunning"
-  | "alreadyClosed"
-  | "idConflict";
-
-/**
- * Outcome of any other call. `repeated`: a second cancel of a run, or a second settlement of a promise. `otherWorkflow`: the run belongs
- * to a different workflow than the caller expected. `closing`: the run is about to end.
- */
-export type CallOutcome =
-  | "done"
-  | "notFound"
-  | "closed"
-  | "historyLimit"
-  | "repeated"
-  | "otherWorkflow"
-  | "closing";
-
-/** The kind of call that a request was. */
-export type RequestKind =
-  | "start"
-  | "signal"
-  | "cancel"
-  | "terminate"
-  | "update"
-  | "promise"
-  | "pause"
-  | "resume"
-  /** Reserved. */
-  | "fork"
-  | "queue"
-  | "delete"
-  | "dismiss";
 
 /** The first outcome of a request. */
 export interface RequestRecord {
@@ -188,7 +144,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     endSeq: hasEnded ? record.endSeq : null,
     historyBytes: hasEnded ? record.historyBytes : null,
     cancelRequested: record.cancelRequested || null,
-    parkedThrough: record.parkedThrough,
+    parkedThrough: record.suspendedThrough,
     retentionMs: record.retentionMs,
     firstSeq: record.firstSeq || null,
     isPacked: record.isPacked || null,
@@ -216,7 +172,7 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     endSeq: isRunning ? null : uint64(wire.endSeq, "RunRecord.endSeq"),
     historyBytes: isRunning ? null : uint64(wire.historyBytes, "RunRecord.historyBytes"),
     cancelRequested: flag(wire.cancelRequested, "RunRecord.cancelRequested"),
-    parkedThrough: optionalUint64(wire.parkedThrough, "RunRecord.parkedThrough"),
+    suspendedThrough: optionalUint64(wire.parkedThrough, "RunRecord.parkedThrough"),
     retentionMs: uint64(wire.retentionMs, "RunRecord.retentionMs") || null,
     firstSeq: isRunning ? 0 : uint64(wire.firstSeq, "RunRecord.firstSeq"),
     isPacked: isRunning ? false : flag(wire.isPacked, "RunRecord.isPacked"),
@@ -411,8 +367,8 @@ export function encodeHistoryRecord({
 
 /** Returns a view of the command in a record that was just encoded. */
 export function commandOf(record: Uint8Array, commandBytes: number): Uint8Array {
-  const begin = record.length - TAIL_BYTES - commandBytes;
-  return new Uint8Array(record.buffer, record.byteOffset + begin, commandBytes);
+  const start = record.length - TAIL_BYTES - commandBytes;
+  return new Uint8Array(record.buffer, record.byteOffset + start, commandBytes);
 }
 
 /** Decodes the command in a record that was just encoded. Its payloads are views into the record. Throws like `decodeCommand`. */
@@ -552,7 +508,7 @@ export const RUN_FLAGS = {
   holdsRequests: 16,
   /** Its steps have written to streams: there are rows under the keys of stream-commands.ts. */
   hasStreams: 32,
-  /** It was forked into a queue. While `$start` is pending, its function consumes no event after `parkedThrough`. */
+  /** It was forked into a queue. While `$start` is pending, its function consumes no event after `suspendedThrough`. */
   queuedFork: 64,
   /** Its row under `parent/` names another run than its start does: a fork has adopted it, or its parent has continued as new. */
   changedParent: 128,

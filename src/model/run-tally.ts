@@ -2,17 +2,9 @@
  * Tallies count runs from the rows of a scan, when keys and records have everything that the filter needs. All other counts use a search
  * (run-listing.ts), which looks up each run.
  */
-import type { Attribute } from "./attribute.ts";
-import {
-  keysOfValues,
-  parseAttributeKey,
-  runsWithAttribute,
-  runsWithValue,
-  type SingleValue,
-} from "./attribute.ts";
-import type { RunStatusName } from "./history-event.ts";
-import { allWith } from "./key-parts.ts";
-import { ALL_RUNS, SCHEDULE_RUN_PREFIX } from "./names.ts";
+
+import type { RunStatusName } from "./base/names.ts";
+import { ALL_RUNS, SCHEDULE_RUN_PREFIX } from "./base/names.ts";
 import {
   isInPeriod,
   isLeftOut,
@@ -23,8 +15,17 @@ import {
   runAt,
 } from "./run-query.ts";
 import { decodeRunRecord, type RunRecord } from "./run-record.ts";
-import { parseStatusKey, positionsWithin } from "./state-keys.ts";
-import type { KeyRange, StateRow } from "./state-reader.ts";
+import type { Attribute } from "./state/attribute.ts";
+import {
+  keysOfValues,
+  parseAttributeKey,
+  runsWithAttribute,
+  runsWithValue,
+  type SingleValue,
+} from "./state/attribute.ts";
+import { allWith } from "./state/key-parts.ts";
+import { parseStatusKey, positionsWithin } from "./state/state-keys.ts";
+import type { KeyRange, StateRow } from "./state/state-reader.ts";
 
 /** The field to group by; null for a single total. */
 export type CountBy = "status" | "workflowName" | { readonly attribute: string } | null;

@@ -7,10 +7,10 @@
 import { createHash } from "node:crypto";
 import { pause } from "../cluster/removal.ts";
 import { DatabaseMismatchError } from "../errors/index.ts";
-import { encodeBatch } from "../model/batch.ts";
-import { encodeCommand } from "../model/command.ts";
-import { ENVIRONMENT_LEVEL } from "../model/command-levels.ts";
-import { levelOfAll } from "../model/members.ts";
+import { encodeCommand } from "../model/commands/command.ts";
+import { ENVIRONMENT_LEVEL } from "../model/commands/command-levels.ts";
+import { levelOfAll } from "../model/commands/members.ts";
+import { encodeBatch } from "../model/wire/batch.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import type { Dependencies } from "./job.ts";

@@ -9,7 +9,7 @@ import { randomUUID } from "node:crypto";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { IntervalTimer } from "../cluster/interval-timer.ts";
 import { DatabaseLostCommitsError, JoinRefusedError, NoQuorumError } from "../errors/index.ts";
-import type { Member } from "../model/members.ts";
+import type { Member } from "../model/commands/members.ts";
 import { DURABLY } from "./database.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import type { PostgresLog } from "./log.ts";

@@ -22,8 +22,8 @@ import {
   NoQuorumError,
   RuntimeClosedError,
 } from "../errors/index.ts";
-import { COMMAND_LEVEL } from "../model/command-levels.ts";
-import { LABELS_MAX, levelOfAll, type Member, type Members } from "../model/members.ts";
+import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+import { LABELS_MAX, levelOfAll, type Member, type Members } from "../model/commands/members.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits, type Limits, type ReplicaLimits } from "../replica/options.ts";
 import type { HostDependencies, LeaderNotice, RaftHost } from "../runtime/host/raft-host.ts";
@@ -230,9 +230,9 @@ export class PostgresHost implements RaftHost {
     if (this.#heartbeat.replicaId !== 0) this.#heartbeat.wake();
   }
 
-  leaderChanged(told: LeaderNotice, tell: () => void): void {
-    this.#leader = told;
-    tell();
+  leaderChanged(notice: LeaderNotice, deliver: () => void): void {
+    this.#leader = notice;
+    deliver();
   }
 
   publish(): void {

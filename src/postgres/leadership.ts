@@ -1,6 +1,6 @@
 /** Leadership by the lease: every member that sends heartbeats can take over, because the database has the whole log. */
 import type { Leadership } from "../cluster/transfer.ts";
-import type { Member } from "../model/members.ts";
+import type { Member } from "../model/commands/members.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 

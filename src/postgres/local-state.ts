@@ -6,7 +6,7 @@
  */
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { DataDirMismatchError } from "../errors/index.ts";
-import type { KeyRange, StateChanges, StateRow } from "../model/state-reader.ts";
+import type { KeyRange, StateChanges, StateRow } from "../model/state/state-reader.ts";
 import { EMPTY_CONF_STATE } from "../raft/types.ts";
 import {
   groupMetaKey,

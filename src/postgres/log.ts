@@ -12,7 +12,7 @@ import {
   DatabaseUnavailableError,
   RuntimeClosedError,
 } from "../errors/index.ts";
-import { batchMachineTime } from "../model/batch.ts";
+import { decodeMachineRecord } from "../model/run-record.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -22,11 +22,11 @@ import type {
   Proposal,
   ProposalSource,
   ReplicatedLog,
-} from "../model/replicated-log.ts";
-import { decodeMachineRecord } from "../model/run-record.ts";
-import { MACHINE_KEY } from "../model/state-keys.ts";
-import type { StateChanges, StateReader } from "../model/state-reader.ts";
-import { readValue } from "../model/state-rows.ts";
+} from "../model/state/replicated-log.ts";
+import { MACHINE_KEY } from "../model/state/state-keys.ts";
+import type { StateChanges, StateReader } from "../model/state/state-reader.ts";
+import { readValue } from "../model/state/state-rows.ts";
+import { batchMachineTime } from "../model/wire/batch.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { LogClock } from "../replica/log-clock.ts";

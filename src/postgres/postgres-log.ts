@@ -2,8 +2,8 @@
 import { readFile } from "node:fs/promises";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { NAME_BYTES_MAX } from "../model/limits.ts";
-import { nameProblem } from "../model/names.ts";
+import { NAME_BYTES_MAX } from "../model/base/limits.ts";
+import { nameProblem } from "../model/base/names.ts";
 import type { ExternalLog } from "../runtime/log-option.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import type { PostgresSettings } from "./open.ts";

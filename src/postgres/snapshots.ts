@@ -6,8 +6,8 @@
  */
 import { randomBytes, randomUUID } from "node:crypto";
 import { DatabaseMismatchError, DatabaseUnavailableError } from "../errors/index.ts";
-import { COMMAND_LEVEL } from "../model/command-levels.ts";
-import type { StateRow } from "../model/state-reader.ts";
+import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+import type { StateRow } from "../model/state/state-reader.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import {
   type BackupInfo,

@@ -188,11 +188,6 @@ export class Progress {
   }
 }
 
-// Inflights is a ring of (last index, bytes), one per append message in flight, oldest first.
-//
-// Invariants: indexes never decrease from oldest to newest; 0 <= count <= limit; `bytes` is the sum over the ring. The ring starts small
-// and doubles, because a leader has one per peer and few fill up.
-
 /** The limits on what may be in flight to one peer. */
 export interface InflightLimits {
   readonly maxMessages: number;
@@ -202,7 +197,12 @@ export interface InflightLimits {
 
 const FIRST_CAPACITY = 8;
 
-/** The window of unacknowledged append messages to one peer. */
+/**
+ * Inflights is a ring of (last index, bytes), one per append message in flight, oldest first.
+ *
+ * Invariants: indexes never decrease from oldest to newest; 0 <= count <= limit; `bytes` is the sum over the ring. The ring starts small
+ * and doubles, because a leader has one per peer and few fill up.
+ */
 export class Inflights {
   readonly #limits: InflightLimits;
   #indexes = new Float64Array(0);

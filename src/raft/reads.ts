@@ -64,14 +64,6 @@ function answerRead(peer: Peer, { request, index }: PendingRead, promisedTicks: 
   peer.send({ type: "readIndexResponse", to: request.from, index, context });
 }
 
-// ReadQueue holds the reads that wait for a quorum to confirm the leadership.
-//
-// Each read gets a position, counted from the start of the leadership. A heartbeat carries the newest position as its context, and its
-// response acknowledges all reads up to that position. Reads that a quorum has acknowledged are confirmed. The leader assigns the
-// positions, so a response to an older request never confirms a newer one, even if it is very late or the requests have the same context.
-//
-// Invariants: 0 <= confirmed <= acknowledged by a quorum <= newest position; one queue per leadership.
-
 /** A read and the commit index it must see. */
 interface PendingRead {
   readonly request: Message;
@@ -88,7 +80,15 @@ const NOTHING_CONFIRMED: ConfirmedReads = { reads: [], promisedTicks: 0 };
 const CONTEXT_BYTES = 8;
 const WORD = 0x1_0000_0000;
 
-/** The unconfirmed reads of one leadership. */
+/**
+ * ReadQueue holds the reads that wait for a quorum to confirm the leadership.
+ *
+ * Each read gets a position, counted from the start of the leadership. A heartbeat carries the newest position as its context, and its
+ * response acknowledges all reads up to that position. Reads that a quorum has acknowledged are confirmed. The leader assigns the
+ * positions, so a response to an older request never confirms a newer one, even if it is very late or the requests have the same context.
+ *
+ * Invariants: 0 <= confirmed <= acknowledged by a quorum <= newest position; one queue per leadership.
+ */
 export class ReadQueue {
   #reads: PendingRead[] = [];
   /** How many reads were confirmed and removed before #reads[0]. */

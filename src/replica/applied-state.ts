@@ -7,8 +7,8 @@
  *
  * Invariants: saved <= submitted <= applied. Reports about a state that was replaced, or is about to be, are ignored.
  */
-import type { AppliedPosition } from "../model/replicated-log.ts";
-import type { StateChanges } from "../model/state-reader.ts";
+import type { AppliedPosition } from "../model/state/replicated-log.ts";
+import type { StateChanges } from "../model/state/state-reader.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import { type Entry, type Message, NO_BYTES } from "../raft/types.ts";
 import type { GroupStore } from "../storage/group/store.ts";

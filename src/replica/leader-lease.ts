@@ -47,10 +47,13 @@ export class LeaderLease {
    * Renews the lease: a majority has acknowledged the round that started at `askedAt`, and supports this leader for `promisedTicks` from
    * then.
    */
-  answered(askedAt: number, promisedTicks: number): void {
-    this.#roundStartedAt = Math.max(this.#roundStartedAt, askedAt);
-    const promisedMs = askedAt > this.#doubtedAt ? promisedTicks * this.#options.tickMs : 0;
-    this.#expiresAt = Math.max(this.#expiresAt, askedAt + Math.max(this.#minimumMs, promisedMs));
+  answered(requestedAt: number, promisedTicks: number): void {
+    this.#roundStartedAt = Math.max(this.#roundStartedAt, requestedAt);
+    const promisedMs = requestedAt > this.#doubtedAt ? promisedTicks * this.#options.tickMs : 0;
+    this.#expiresAt = Math.max(
+      this.#expiresAt,
+      requestedAt + Math.max(this.#minimumMs, promisedMs),
+    );
   }
 
   /**

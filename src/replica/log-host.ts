@@ -9,7 +9,7 @@
  * written, sent or acknowledged.
  */
 import { RuntimeClosedError } from "../errors/index.ts";
-import type { ReplicatedLog } from "../model/replicated-log.ts";
+import type { ReplicatedLog } from "../model/state/replicated-log.ts";
 import type { Message } from "../raft/types.ts";
 import type { GroupFlush } from "../storage/group/flush.ts";
 import type { NodeStore } from "../storage/node-store.ts";

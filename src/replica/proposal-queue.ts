@@ -6,8 +6,9 @@
  * an index, in a term that this node led). Invariant: `inFlightBytes` is the sum over all three, except for commands placed in a term that
  * has ended, because their index may never be committed.
  */
-import { BATCH_OVERHEAD_BYTES, COMMAND_OVERHEAD_BYTES, encodeBatch } from "../model/batch.ts";
-import type { Proposal } from "../model/replicated-log.ts";
+
+import type { Proposal } from "../model/state/replicated-log.ts";
+import { BATCH_OVERHEAD_BYTES, COMMAND_OVERHEAD_BYTES, encodeBatch } from "../model/wire/batch.ts";
 import type { Entry } from "../raft/types.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import { ChurnMap } from "../util/churn-map.ts";

@@ -1,6 +1,6 @@
 /** The interface between a replica and its log host, and the outbox of events for the replica's sink. */
 
-import type { DropReason, LogEvent } from "../model/replicated-log.ts";
+import type { DropReason, LogEvent } from "../model/state/replicated-log.ts";
 import type { Message } from "../raft/types.ts";
 import type { GroupStore } from "../storage/group/store.ts";
 import type { Logger } from "../util/logger.ts";

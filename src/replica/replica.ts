@@ -9,7 +9,6 @@
  * sink in index order, each once. A command is appended only in the term in which it was proposed.
  */
 
-import { batchMachineTime } from "../model/batch.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -18,8 +17,9 @@ import type {
   Proposal,
   ProposalSource,
   ReplicatedLog,
-} from "../model/replicated-log.ts";
-import type { StateChanges, StateReader } from "../model/state-reader.ts";
+} from "../model/state/replicated-log.ts";
+import type { StateChanges, StateReader } from "../model/state/state-reader.ts";
+import { batchMachineTime } from "../model/wire/batch.ts";
 import type { LogStorage } from "../raft/log-storage.ts";
 import { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";
@@ -108,8 +108,8 @@ export class Replica implements ReplicatedLog {
   }
 
   get position(): LogPosition {
-    const { appliedIndex, generation, toldIndex } = this.#store;
-    return { appliedIndex, generation, notifiedIndex: toldIndex };
+    const { appliedIndex, generation, notifiedIndex } = this.#store;
+    return { appliedIndex, generation, notifiedIndex: notifiedIndex };
   }
 
   get inFlightBytes(): number {
@@ -254,7 +254,7 @@ export class Replica implements ReplicatedLog {
     this.#append(node);
     if (this.#work.isEmpty) return null;
     const work = this.#work.take();
-    return { work, flush: { toldIndex: this.state.index, ...flushOf(this.group, work) } };
+    return { work, flush: { notifiedIndex: this.state.index, ...flushOf(this.group, work) } };
   }
 
   /** Called when the work of a flush is durable. */

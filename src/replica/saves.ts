@@ -22,7 +22,12 @@ interface SavesParts {
   readonly schedule: () => void;
 }
 
-/** Pending database writes of one group. */
+/**
+ * Saves run concurrently with the flushes, as soon as state is submitted. Removals of rows may wait for a while.
+ *
+ * Invariants: at most one save is in flight, and it takes all pending writes. None starts after `stop`. The backlog is bounded: a journal
+ * that is faster than the database gets backpressure.
+ */
 export class Saves {
   readonly #parts: SavesParts;
   readonly #waiters = new FlushWaiters();
@@ -89,11 +94,6 @@ export class Saves {
     this.#waiters.saved(index);
   }
 }
-
-// Saves run concurrently with the flushes, as soon as state is submitted. Removals of rows may wait for a while.
-//
-// Invariants: at most one save is in flight, and it takes all pending writes. None starts after `stop`. The backlog is bounded: a journal
-// that is faster than the database gets backpressure.
 
 interface SaverOptions {
   readonly store: NodeStore;

@@ -183,12 +183,6 @@ export class Snapshots<R> {
   }
 }
 
-// SnapshotSender sends a group's state to peers that need entries which the log no longer has.
-//
-// Invariants: at most one snapshot per peer, and a bounded number per node. The core gets the outcome of each exactly once, even if the
-// receiver stops reading chunks. The log after a snapshot is retained (within the storage's bound) until the peer has received the
-// snapshot and caught up; otherwise it would need another one.
-
 /** Outcome of sending a snapshot. */
 interface SnapshotReport {
   readonly to: PeerId;
@@ -215,7 +209,13 @@ interface Hold {
 /** Snapshot ids are below this. */
 const SNAPSHOT_IDS = 2 ** 48;
 
-/** Outgoing snapshots of one group. */
+/**
+ * SnapshotSender sends a group's state to peers that need entries which the log no longer has.
+ *
+ * Invariants: at most one snapshot per peer, and a bounded number per node. The core gets the outcome of each exactly once, even if the
+ * receiver stops reading chunks. The log after a snapshot is retained (within the storage's bound) until the peer has received the
+ * snapshot and caught up; otherwise it would need another one.
+ */
 class SnapshotSender<R> {
   readonly #options: ReplicaOptions<R>;
   readonly #onReport: () => void;
@@ -372,17 +372,6 @@ function settledUnless(signal: AbortSignal, promise: Promise<void>): Promise<voi
   });
 }
 
-// SnapshotReceiver writes a group's state from another node, chunk by chunk, into an unused key range. The core gets
-// the snapshot message only when all chunks are on disk.
-//
-// ```
-//   none --take--> receiving --last chunk durable--> handed --accepted by the core--> switching --written--> none
-//                     |  failed: kept for a while to resume   | refused, replaced or stalled: abandoned
-// ```
-//
-// Invariants: at most one snapshot is received at a time. An abandoned snapshot never becomes visible, and its rows are
-// removed. One chunk at a time is in memory.
-
 /** Returns the chunks of a snapshot from number `from` on. */
 export type ChunkSource = (from: number) => AsyncIterable<Uint8Array>;
 
@@ -419,7 +408,18 @@ interface Staging {
   readonly reject: (error: Error) => void;
 }
 
-/** Incoming snapshots of one group. */
+/**
+ * SnapshotReceiver writes a group's state from another node, chunk by chunk, into an unused key range. The core gets
+ * the snapshot message only when all chunks are on disk.
+ *
+ * ```
+ *   none --take--> receiving --last chunk durable--> handed --accepted by the core--> switching --written--> none
+ *                     |  failed: kept for a while to resume   | refused, replaced or stalled: abandoned
+ * ```
+ *
+ * Invariants: at most one snapshot is received at a time. An abandoned snapshot never becomes visible, and its rows are
+ * removed. One chunk at a time is in memory.
+ */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #incoming: Incoming | null = null;

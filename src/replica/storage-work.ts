@@ -6,7 +6,7 @@
  * all earlier work. Only entries, a new term or vote, or the switch to a snapshot trigger a flush. The commit index is written along with
  * them, because no outgoing message depends on it.
  */
-import type { StateChanges } from "../model/state-reader.ts";
+import type { StateChanges } from "../model/state/state-reader.ts";
 import type { ConfState, Entry, HardState, Message } from "../raft/types.ts";
 import type { GroupFlush, GroupSave, SnapshotSwitch } from "../storage/group/flush.ts";
 import { invariant } from "../util/assert.ts";

@@ -17,9 +17,9 @@ import {
   RuntimeClosedError,
   StorageFailedError,
 } from "../errors/index.ts";
-import { COMMAND_LEVEL } from "../model/command-levels.ts";
-import { heldRows } from "../model/hold.ts";
-import { SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+import { heldRows } from "../model/commands/hold.ts";
 import { decodeMachineRecord, decodeRunRecord } from "../model/run-record.ts";
 import {
   MACHINE_KEY,
@@ -27,9 +27,9 @@ import {
   publishedKey,
   runKey,
   runsWithStatus,
-} from "../model/state-keys.ts";
-import type { StateReader, StateRow } from "../model/state-reader.ts";
-import { readRow, readValue } from "../model/state-rows.ts";
+} from "../model/state/state-keys.ts";
+import type { StateReader, StateRow } from "../model/state/state-reader.ts";
+import { readRow, readValue } from "../model/state/state-rows.ts";
 import {
   type BackupHeader,
   type BackupInfo,
@@ -61,7 +61,7 @@ const TERM_MARGIN = 10_000;
 const TERM_EPOCH_MS = Date.UTC(2025, 0);
 
 /** Yields the bytes of a backup of the node's state. It holds a view of the database until it ends or is returned. */
-export async function* backupOf(
+export async function* streamBackup(
   core: NodeCore,
   bounds: ReadBounds,
 ): AsyncGenerator<Uint8Array, void, undefined> {
@@ -102,14 +102,14 @@ export async function restore(
   const { encryption, ...target } = optionsObject("restore", options, { known });
   const checked = { ...checkOptions(target, process.env), encryption: checkEncryption(encryption) };
   const { dataDir, nodeId, logger, externalLog } = checked;
-  const chunks = chunksOf(checkedPath(file));
+  const chunks = readChunks(checkedPath(file));
   try {
     const reader = new BackupReader(chunks, file);
     const header = await reader.header();
     const { info } = header;
     if (externalLog === null) await expectRestorable(dataDir);
     const { keys } = await openKeys(checked);
-    const pages = reader.rows(header, await decryptionOf(header, keys, dataDir));
+    const pages = reader.rows(header, await openDecryption(header, keys, dataDir));
     // Nodes that join take the first replica for the founder of their cluster.
     const node = { nodeId, replicaId: FIRST_REPLICA_ID, incarnation: 1, address: "" };
     // Never the index of a new log, so that nodes that join get the state as a snapshot.
@@ -171,7 +171,7 @@ export function checkedPath(file: unknown): string {
   throw new InvalidArgumentError({ field: "file", expected: "a path", found: describeValue(file) });
 }
 
-async function* chunksOf(file: string): AsyncGenerator<Uint8Array, void, undefined> {
+async function* readChunks(file: string): AsyncGenerator<Uint8Array, void, undefined> {
   try {
     yield* createReadStream(file, { highWaterMark: 1024 * 1024 });
   } catch (cause) {
@@ -218,7 +218,7 @@ async function encryptionOf(
   return { cipher: new DataCipher(keys, "a backup"), keyCheck };
 }
 
-async function decryptionOf(
+async function openDecryption(
   { info: { encryptionKey: name }, keyCheck }: BackupHeader,
   keys: Keys | undefined,
   dataDir: string,

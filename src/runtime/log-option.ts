@@ -1,7 +1,7 @@
 /** The option `log`: a log outside of the node, in place of the embedded one. */
 import { hostname } from "node:os";
 import { InvalidArgumentError } from "../errors/index.ts";
-import type { StateRow } from "../model/state-reader.ts";
+import type { StateRow } from "../model/state/state-reader.ts";
 import { secureIds } from "../util/ids.ts";
 import type { NodeCore } from "./node-core.ts";
 import type { OwnParts } from "./node-parts.ts";

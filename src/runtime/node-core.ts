@@ -15,8 +15,8 @@ import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definiti
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
-import type { HistoryLimits, Retention } from "../model/limits.ts";
-import { NO_MEMBERS, votersMaxOf } from "../model/members.ts";
+import type { HistoryLimits, Retention } from "../model/base/limits.ts";
+import { NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
@@ -27,7 +27,7 @@ import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { QueryCalls } from "../workflow/calls/query-calls.ts";
-import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
+import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 import type { RunGuard } from "../workflow/execution/run-guard.ts";
 import { WorkflowGroup } from "../workflow/group.ts";
@@ -472,12 +472,14 @@ const STATS_TIMEOUT_MS = 1000;
 /** Fetches the statistics of all members concurrently. */
 async function clusterStats(
   info: ClusterInfo,
-  asks: Pick<QueryCalls, "statsOf">,
+  queries: Pick<QueryCalls, "statsOf">,
 ): Promise<ClusterStats> {
   const reports = await Promise.all(
     info.members.map(async (member) => {
       // Skip disconnected members, which would only time out.
-      const stats = member.isConnected ? await asks.statsOf(member.nodeId, STATS_TIMEOUT_MS) : null;
+      const stats = member.isConnected
+        ? await queries.statsOf(member.nodeId, STATS_TIMEOUT_MS)
+        : null;
       return { member, stats };
     }),
   );

@@ -12,8 +12,8 @@ import { ONLY_GROUP } from "../cluster/form.ts";
 import { IntervalTimer } from "../cluster/interval-timer.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunEndedEffect } from "../machine/effects.ts";
+import { type Member, type Members, NO_MEMBERS } from "../model/commands/members.ts";
 import { errorOf } from "../model/failure.ts";
-import { type Member, type Members, NO_MEMBERS } from "../model/members.ts";
 import { decodePayload } from "../model/values/payload-codec.ts";
 import { detached } from "../util/async-context.ts";
 import type { Logger } from "../util/logger.ts";
@@ -229,13 +229,13 @@ export function reachabilityEvents({
   return new IntervalTimer({ scheduler, everyMs: CHECK_INTERVAL_MS, work });
 }
 
-// EventHub is the EventSource of a runtime. It wraps eventemitter3, which stops at the first listener that throws, so each listener runs
-// in its own try/catch.
-
 /** Maximum number of buffered events. At this limit, all are delivered to the current listeners. */
 const BUFFERED_MAX = 10_000;
 
-/** Emits events and isolates listeners from each other's errors. */
+/**
+ * EventHub is the EventSource of a runtime. It wraps eventemitter3, which stops at the first listener that throws, so each listener runs
+ * in its own try/catch.
+ */
 export class EventHub<E extends object> implements EventSource<E> {
   readonly #emitter = new EventEmitter<string>();
   readonly #names: ReadonlySet<string>;
@@ -279,8 +279,8 @@ export class EventHub<E extends object> implements EventSource<E> {
     options?: { abortSignal?: AbortSignal | undefined },
   ): Promise<E[K]> {
     return new Promise<E[K]>((resolve, reject) => {
-      const given = optionsObject("events.once", options, { known: ["abortSignal"] });
-      const abortSignal = checkedSignal("events.once.abortSignal", given.abortSignal);
+      const checked = optionsObject("events.once", options, { known: ["abortSignal"] });
+      const abortSignal = checkedSignal("events.once.abortSignal", checked.abortSignal);
       const aborted = (): void => {
         remove();
         reject(abortSignal?.reason as Error);

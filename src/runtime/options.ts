@@ -7,8 +7,13 @@ import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import { checkCallTimeout } from "../api/start-request.ts";
 import { checkDiscovery, type OpenDiscovery } from "../cluster/discovery/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { COMMAND_EXTRA_BYTES, HISTORY_LIMITS, RETENTION, type Retention } from "../model/limits.ts";
-import { assertWellFormed } from "../model/names.ts";
+import {
+  COMMAND_EXTRA_BYTES,
+  HISTORY_LIMITS,
+  RETENTION,
+  type Retention,
+} from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { checkLimits, type ReplicaLimits } from "../replica/options.ts";
 import { type ByteSize, bytesOf } from "../util/byte-text.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
@@ -280,34 +285,34 @@ export function checkOptions(
   const hasDataDir = written.dataDir !== undefined || Boolean(environment["RAFTWORK_DATA_DIR"]);
   const isDiskless = externalLog !== null && !hasDataDir;
   const dataDir = isDiskless ? "" : checkDataDir(written.dataDir, environment, warnings);
-  const given = externalLog ? written : withStoredNodeId(written, dataDir, environment, warnings);
-  const logFormat = checkLogFormat(given, environment);
+  const input = externalLog ? written : withStoredNodeId(written, dataDir, environment, warnings);
+  const logFormat = checkLogFormat(input, environment);
   return {
-    nodeId: given.nodeId ?? "node-1",
+    nodeId: input.nodeId ?? "node-1",
     dataDir,
     externalLog,
-    encryption: checkEncryption(given.encryption),
+    encryption: checkEncryption(input.encryption),
     warnings,
     logFormat,
-    workflows: checkArray("workflows", given.workflows),
-    ...checkLoggers(given, logFormat, environment["NODE_ENV"] === "production"),
-    execution: checkExecution(given, environment["NODE_ENV"] === "production"),
-    retention: checkRetention(given.retention),
-    limits: checkSizes(given),
-    turnTimeoutMs: checkTurnTimeout(given.turnTimeout ?? "10s"),
-    onStuckTurn: oneOf("onStuckTurn", given.onStuckTurn, ["report", "exit"]),
-    isSilent: given.logLevel === "silent",
+    workflows: checkArray("workflows", input.workflows),
+    ...checkLoggers(input, logFormat, environment["NODE_ENV"] === "production"),
+    execution: checkExecution(input, environment["NODE_ENV"] === "production"),
+    retention: checkRetention(input.retention),
+    limits: checkSizes(input),
+    turnTimeoutMs: checkTurnTimeout(input.turnTimeout ?? "10s"),
+    onStuckTurn: oneOf("onStuckTurn", input.onStuckTurn, ["report", "exit"]),
+    isSilent: input.logLevel === "silent",
     callTimeoutMs: checkCallTimeout(
-      parseDuration(given.callTimeout ?? "10s", "callTimeout"),
+      parseDuration(input.callTimeout ?? "10s", "callTimeout"),
       "WorkflowRuntime.open",
     ),
-    lockTimeoutMs: parseDuration(given.lockTimeout ?? "5s", "lockTimeout"),
-    closeOn: checkSignals(given.closeOn),
-    ...checkHostChoice(given, environment),
-    logLevel: given.logger === undefined ? (given.logLevel ?? "warn") : null,
-    cluster: checkCluster(given),
-    discovery: checkDiscovery(given.cluster?.discovery, {
-      clusterName: given.cluster?.name,
+    lockTimeoutMs: parseDuration(input.lockTimeout ?? "5s", "lockTimeout"),
+    closeOn: checkSignals(input.closeOn),
+    ...checkHostChoice(input, environment),
+    logLevel: input.logger === undefined ? (input.logLevel ?? "warn") : null,
+    cluster: checkCluster(input),
+    discovery: checkDiscovery(input.cluster?.discovery, {
+      clusterName: input.cluster?.name,
       environment,
     }),
   };
@@ -317,7 +322,7 @@ export function checkOptions(
  * Validates the options that control how runs are executed.
  * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
-export function checkExecution(given: RuntimeOptions, isProduction: boolean): ExecutionOptions {
+export function checkExecution(options: RuntimeOptions, isProduction: boolean): ExecutionOptions {
   // Call sites and pino set properties of Error.
   if (Object.isFrozen(Error)) {
     const expected = "without --frozen-intrinsics";
@@ -331,35 +336,38 @@ export function checkExecution(given: RuntimeOptions, isProduction: boolean): Ex
   return {
     nonDurableAwait: oneOf(
       "nonDurableAwait",
-      given.nonDurableAwait,
+      options.nonDurableAwait,
       isProduction ? ["warn", "error"] : ["error", "warn"],
     ),
     verifyDeterminism: oneOf(
       "verifyDeterminism",
-      given.verifyDeterminism,
+      options.verifyDeterminism,
       isProduction ? ["sampled", "always", "off"] : ["always", "sampled", "off"],
     ),
-    replay: oneOf("replay", given.replay, ["onEviction", "always"]),
-    idleEvictionMs: parseDuration(given.idleEviction ?? "1m", "idleEviction"),
-    maxResidentRuns: checkCount("maxResidentRuns", given.maxResidentRuns ?? 10_000, 1),
+    replay: oneOf("replay", options.replay, ["onEviction", "always"]),
+    idleEvictionMs: parseDuration(options.idleEviction ?? "1m", "idleEviction"),
+    maxResidentRuns: checkCount("maxResidentRuns", options.maxResidentRuns ?? 10_000, 1),
     maxResidentBytes: checkSize(
       "maxResidentBytes",
-      given.maxResidentBytes ?? defaultResidentBytes(),
+      options.maxResidentBytes ?? defaultResidentBytes(),
       1,
     ),
     stepConcurrency:
-      given.stepConcurrency === undefined
+      options.stepConcurrency === undefined
         ? Infinity
-        : checkCount("stepConcurrency", given.stepConcurrency, 1),
+        : checkCount("stepConcurrency", options.stepConcurrency, 1),
     graphNodeConcurrency:
-      given.graphNodeConcurrency === undefined
+      options.graphNodeConcurrency === undefined
         ? undefined
-        : checkCount("graphNodeConcurrency", given.graphNodeConcurrency, 1),
-    labels: checkLabels(given.labels),
-    interceptors: checkInterceptors("interceptors", given.interceptors),
+        : checkCount("graphNodeConcurrency", options.graphNodeConcurrency, 1),
+    labels: checkLabels(options.labels),
+    interceptors: checkInterceptors("interceptors", options.interceptors),
     historyLimits: {
-      historyEventsMax: checkCount("historyEventsMax", given.historyEventsMax ?? historyEventsMax),
-      historyBytesMax: checkSize("historyBytesMax", given.historyBytesMax ?? historyBytesMax),
+      historyEventsMax: checkCount(
+        "historyEventsMax",
+        options.historyEventsMax ?? historyEventsMax,
+      ),
+      historyBytesMax: checkSize("historyBytesMax", options.historyBytesMax ?? historyBytesMax),
     },
   };
 }
@@ -370,10 +378,10 @@ function defaultResidentBytes(): number {
 }
 
 /** Validates the size limits, and makes frames large enough for the largest entry. */
-export function checkSizes(given: RuntimeOptions): ReplicaLimits {
+export function checkSizes(options: RuntimeOptions): ReplicaLimits {
   const [inFlightBytesMax, payloadBytesMax] = (
     ["inFlightBytesMax", "payloadBytesMax"] as const
-  ).map((field) => (given[field] === undefined ? undefined : checkSize(field, given[field])));
+  ).map((field) => (options[field] === undefined ? undefined : checkSize(field, options[field])));
   if (payloadBytesMax === undefined) return withinRanges({ inFlightBytesMax });
   const largest = payloadBytesMax + 2 * COMMAND_EXTRA_BYTES;
   const frameBytesMax = Math.max(FRAME_BYTES_MAX, largest);
@@ -386,8 +394,8 @@ function withinRanges(limits: ReplicaLimits): ReplicaLimits {
   return limits;
 }
 
-function checkTurnTimeout(given: Duration): number {
-  const turnTimeoutMs = parseDuration(given, "turnTimeout");
+function checkTurnTimeout(input: Duration): number {
+  const turnTimeoutMs = parseDuration(input, "turnTimeout");
   if (turnTimeoutMs >= TURN_TIMEOUT_MIN_MS) return turnTimeoutMs;
   throw new InvalidArgumentError({
     field: "turnTimeout",
@@ -396,8 +404,8 @@ function checkTurnTimeout(given: Duration): number {
   });
 }
 
-function checkRetention(given: RuntimeOptions["retention"]): Retention {
-  const { age, runs } = optionsObject("retention", given, { known: ["age", "runs"] });
+function checkRetention(input: RuntimeOptions["retention"]): Retention {
+  const { age, runs } = optionsObject("retention", input, { known: ["age", "runs"] });
   return {
     ageMs: age === undefined ? RETENTION.ageMs : parseDuration(age, "retention.age"),
     endedRunsMax: checkCount("retention.runs", runs ?? RETENTION.endedRunsMax),
@@ -421,12 +429,12 @@ function checkCount(field: string, value: number, min: number = 0): number {
 }
 
 function checkDataDir(
-  given: string | undefined,
+  text: string | undefined,
   environment: Environment,
   warnings: string[],
 ): string {
   const variable = "RAFTWORK_DATA_DIR";
-  const dataDir = given ?? environment[variable];
+  const dataDir = text ?? environment[variable];
   if (typeof dataDir !== "string" || dataDir === "" || dataDir.includes("\u0000")) {
     throw new InvalidArgumentError({
       field: "dataDir",
@@ -434,31 +442,31 @@ function checkDataDir(
       found: describeValue(dataDir),
     });
   }
-  const field = dataDir === given ? "dataDir" : variable;
+  const field = dataDir === text ? "dataDir" : variable;
   const expand = (): string =>
-    dataDir === given ? dataDir : expandText(unquoted(dataDir, field), { field, environment });
+    dataDir === text ? dataDir : expandText(unquoted(dataDir, field), { field, environment });
   return choosePath(dataDir, expand, { field, isInUse: hasData, warnings });
 }
 
 /** If the directory belongs to a node that is literally called `${HOSTNAME}`, puts that id in place of its expansion. */
 function withStoredNodeId(
-  given: RuntimeOptions,
+  options: RuntimeOptions,
   dataDir: string,
   environment: Environment,
   warnings: string[],
 ): RuntimeOptions {
   const nodeId =
-    given.nodeId === undefined ? null : literalNodeId(dataDir, given.nodeId, environment);
-  if (nodeId === null) return given;
+    options.nodeId === undefined ? null : literalNodeId(dataDir, options.nodeId, environment);
+  if (nodeId === null) return options;
   warnings.push(
-    `nodeId: the node keeps the literal id ${nodeId}, which its data directory has, instead of ${given.nodeId}`,
+    `nodeId: the node keeps the literal id ${nodeId}, which its data directory has, instead of ${options.nodeId}`,
   );
-  const { cluster } = given;
-  if (!Array.isArray(cluster?.initialNodes)) return { ...given, nodeId };
+  const { cluster } = options;
+  if (!Array.isArray(cluster?.initialNodes)) return { ...options, nodeId };
   const initialNodes = cluster.initialNodes.map((node: { nodeId: string }) =>
-    node?.nodeId === given.nodeId ? { ...node, nodeId } : node,
+    node?.nodeId === options.nodeId ? { ...node, nodeId } : node,
   );
-  return { ...given, nodeId, cluster: { ...cluster, initialNodes } };
+  return { ...options, nodeId, cluster: { ...cluster, initialNodes } };
 }
 
 function checkArray<T>(field: string, value: readonly T[] | undefined): readonly T[] {
@@ -473,13 +481,13 @@ function checkArray<T>(field: string, value: readonly T[] | undefined): readonly
  * except "silent", because a log without them would suggest that nothing was changed.
  */
 function checkLoggers(
-  { logger: given, logLevel }: RuntimeOptions,
+  { logger: input, logLevel }: RuntimeOptions,
   format: LogFormat,
   isProduction: boolean,
 ): Pick<CheckedOptions, "logger" | "userLogger" | "auditLogger"> {
-  const logger = checkLogger(given, logLevel, format);
-  const isChosen = given !== undefined || logLevel !== undefined || isProduction;
-  const isWritten = given === undefined && logLevel !== "silent";
+  const logger = checkLogger(input, logLevel, format);
+  const isChosen = input !== undefined || logLevel !== undefined || isProduction;
+  const isWritten = input === undefined && logLevel !== "silent";
   return {
     logger,
     userLogger: isChosen ? logger : defaultLogger("info", format),
@@ -566,14 +574,14 @@ const WATCHDOG_MIN_MS = 500;
 
 /** Validates the options, falling back to environment variables. @throws {InvalidArgumentError} */
 function checkHostChoice(
-  given: HostOptions,
+  options: HostOptions,
   environment: Readonly<Record<string, string | undefined>>,
 ): HostChoice {
-  const raftHost = checkRaftHost(given, environment["RAFTWORK_RAFT_HOST"]);
+  const raftHost = checkRaftHost(options, environment["RAFTWORK_RAFT_HOST"]);
   return {
     raftHost,
-    watchdogMs: checkWatchdog(given.watchdog, raftHost),
-    busyPoll: checkBusyPoll(given.busyPoll, environment["RAFTWORK_BUSY_POLL"]),
+    watchdogMs: checkWatchdog(options.watchdog, raftHost),
+    busyPoll: checkBusyPoll(options.busyPoll, environment["RAFTWORK_BUSY_POLL"]),
   };
 }
 
@@ -597,13 +605,13 @@ function checkRaftHost(
   return needsThread ? "thread" : "inline";
 }
 
-function checkWatchdog(given: Duration | undefined, raftHost: HostChoice["raftHost"]): number {
-  const watchdogMs = parseDuration(given ?? "15s", "watchdog");
+function checkWatchdog(input: Duration | undefined, raftHost: HostChoice["raftHost"]): number {
+  const watchdogMs = parseDuration(input ?? "15s", "watchdog");
   const refuse = (expected: string): never => {
-    throw new InvalidArgumentError({ field: "watchdog", expected, found: describeValue(given) });
+    throw new InvalidArgumentError({ field: "watchdog", expected, found: describeValue(input) });
   };
   if (watchdogMs < WATCHDOG_MIN_MS) refuse(`at least ${WATCHDOG_MIN_MS} ms`);
-  if (raftHost === "inline" && given !== undefined) {
+  if (raftHost === "inline" && input !== undefined) {
     refuse(
       'omitted when raftHost is "inline" (no other thread could detect an unresponsive main thread)',
     );
@@ -611,14 +619,14 @@ function checkWatchdog(given: Duration | undefined, raftHost: HostChoice["raftHo
   return watchdogMs;
 }
 
-function checkBusyPoll(given: boolean | undefined, variable: string | undefined): boolean {
-  if (typeof given === "boolean") return given;
-  const isGiven = given !== undefined;
+function checkBusyPoll(input: boolean | undefined, variable: string | undefined): boolean {
+  if (typeof input === "boolean") return input;
+  const isGiven = input !== undefined;
   const value = isGiven ? undefined : parseSwitch(variable || "on");
   if (value !== undefined) return value;
   throw new InvalidArgumentError({
     field: isGiven ? "busyPoll" : "RAFTWORK_BUSY_POLL",
     expected: isGiven ? "true or false" : '"on" or "off"',
-    found: describeValue(isGiven ? given : variable),
+    found: describeValue(isGiven ? input : variable),
   });
 }

@@ -82,10 +82,10 @@ import {
   WorkflowIdConflictError,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
-import type { Outcome } from "../model/command.ts";
+import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import type { Outcome } from "../model/commands/command.ts";
+import { withNoHandler } from "../model/commands/failure-handler.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import { withNoHandler } from "../model/failure-handler.ts";
-import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import {
   decodeLeniently,
@@ -93,7 +93,7 @@ import {
   encodeChecked,
   encodePayload,
 } from "../model/values/payload-codec.ts";
-import { listSchedules, makeSchedule, scheduleOf } from "../schedules/schedule-handle.ts";
+import { listSchedules, makeSchedule, scheduleHandle } from "../schedules/schedule-handle.ts";
 import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
 import { reasonOf } from "../workflow/calls/bounded-call.ts";
@@ -141,9 +141,9 @@ export class RunClient implements WorkflowClient {
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<RunOf<Named<W>>> {
-    const { 0: input, 1: given } = args as [unknown, StartInput?];
+    const { 0: input, 1: value } = args as [unknown, StartInput?];
     const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
-    const options = startOptions(given, input);
+    const options = startOptions(value, input);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const found = startable(workflow, options.version, this.#options);
     const inherited = this.#metadataFor(found.workflow);
@@ -260,13 +260,13 @@ export class RunClient implements WorkflowClient {
     workflow: W,
     options: ScheduleOptions<InputOf<Named<W>>>,
   ): Promise<ScheduleOf<Named<W>>> {
-    const given = options as ScheduleOptions<unknown>;
-    const made: unknown = await makeSchedule(this, workflow, given);
+    const input = options as ScheduleOptions<unknown>;
+    const made: unknown = await makeSchedule(this, workflow, input);
     return made as ScheduleOf<Named<W>>;
   }
 
   getSchedule(scheduleId: string): Schedule {
-    return scheduleOf(this, scheduleId);
+    return scheduleHandle(this, scheduleId);
   }
 
   async listSchedules(page?: PageOptions): Promise<SchedulePage> {
@@ -347,8 +347,8 @@ export class RunClient implements WorkflowClient {
   }
 
   async countNeedsLook(options?: ReadOptions): Promise<LookCounts> {
-    const given = optionsObject("countNeedsLook", options, { known: ["consistency"] });
-    return this.#service().countNeedsLook(this.#readBounds("countNeedsLook", given));
+    const checked = optionsObject("countNeedsLook", options, { known: ["consistency"] });
+    return this.#service().countNeedsLook(this.#readBounds("countNeedsLook", checked));
   }
 
   getQueue(name: string): WorkflowQueue {
@@ -362,8 +362,8 @@ export class RunClient implements WorkflowClient {
   }
 
   async rejectPromise(promiseId: string, error: Error, options?: CallOptions): Promise<void> {
-    const given: unknown = error;
-    if (given === undefined) {
+    const input: unknown = error;
+    if (input === undefined) {
       const field = "rejectPromise: error";
       throw new InvalidArgumentError({ field, expected: "an error", found: "undefined" });
     }
@@ -371,14 +371,14 @@ export class RunClient implements WorkflowClient {
   }
 
   async broadcastCommand<Result = unknown>(
-    given: CommandBroadcast,
+    input: CommandBroadcast,
   ): Promise<CommandOutcome<Result>[]> {
     const { callTimeoutMs, nodeId: senderNodeId, nodeIds } = this.#options;
     const start = async (options: StartOptions & CallOptions): Promise<RunHandle> => {
       const run: unknown = await this.startWorkflow(COMMAND_WORKFLOW, undefined, options);
       return run as RunHandle;
     };
-    const outcomes = await broadcast(given, { callTimeoutMs, senderNodeId, nodeIds, start });
+    const outcomes = await broadcast(input, { callTimeoutMs, senderNodeId, nodeIds, start });
     return outcomes as CommandOutcome<Result>[];
   }
 
@@ -392,18 +392,18 @@ export class RunClient implements WorkflowClient {
 
   #settlePromise(id: string, outcome: Outcome, options: CallOptions | undefined): Promise<void> {
     const call = outcome.type === "value" ? "resolvePromise" : "rejectPromise";
-    const given = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
-    const bounds = callBounds(call, given, this.#options.callTimeoutMs);
+    const checked = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
+    const bounds = callBounds(call, checked, this.#options.callTimeoutMs);
     return this.#service().settlePromise(id, outcome, bounds);
   }
 
   /** Builds the signal request of a start. The payload is read synchronously, unless its schema is asynchronous. */
   #firstSignal(
-    given: SignalInput,
+    input: SignalInput,
     workflow: WorkflowVersion,
     frame: HandleDependencies,
   ): SignalRequest | Promise<SignalRequest> {
-    const request = signalRequest(given, {
+    const request = signalRequest(input, {
       call: "startWorkflow.signal",
       workflowName: workflow.name,
       definition: frame.definition(workflow),
@@ -531,16 +531,16 @@ async function prepareRemotely(
  */
 async function encodeForkInput(
   { name, version }: WorkflowVersion,
-  { input: given, bounds }: { readonly input: unknown; readonly bounds: CallBounds },
+  { input: raw, bounds }: { readonly input: unknown; readonly bounds: CallBounds },
   source: StartableSource,
 ): Promise<Uint8Array | null> {
   const found = findByName(name, version, source);
-  if (given === undefined) return null;
+  if (raw === undefined) return null;
   const { payloadBytesMax: limitBytes } = source;
   const { workflow, input } =
     found.type === "here"
-      ? { workflow: found.workflow, input: given }
-      : await prepareRemotely(found, given, { bounds, payloadBytesMax: limitBytes });
+      ? { workflow: found.workflow, input: raw }
+      : await prepareRemotely(found, raw, { bounds, payloadBytesMax: limitBytes });
   const field = "fork.input";
   return withValidated({ schema: workflow.input, field }, input, (value) => {
     return encodeChecked(value, { field, limitBytes }).payload;
@@ -630,7 +630,7 @@ const KNOWN = ["command", "params", "timeout", "callTimeout", "abortSignal"];
 
 /** Resolves with one outcome for each node. */
 async function broadcast(
-  given: CommandBroadcast,
+  value: CommandBroadcast,
   { callTimeoutMs, senderNodeId, nodeIds, start }: BroadcastParts,
 ): Promise<CommandOutcome[]> {
   const field = "broadcastCommand";
@@ -639,7 +639,7 @@ async function broadcast(
     params,
     timeout = "10s",
     ...call
-  } = optionsObject(field, given, { known: KNOWN });
+  } = optionsObject(field, value, { known: KNOWN });
   assertWellFormed(command, `${field}.command`);
   const timeoutMs = parseDuration(timeout, `${field}.timeout`);
   if (timeoutMs > TIMEOUT_MAX_MS) {

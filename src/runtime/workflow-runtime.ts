@@ -337,10 +337,10 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    */
   async backup(file: string, options?: DescribeOptions): Promise<BackupInfo> {
     const known = ["consistency", "callTimeout", "abortSignal"];
-    const given = optionsObject("backup", options, { known });
-    const bounds = readBounds("backup", given, this.#callTimeoutMs);
-    const { backupOf, checkedPath, saveBackup } = await import("./backup.ts");
-    return saveBackup(checkedPath(file), backupOf(this.#core, bounds), bounds.abortSignal);
+    const checked = optionsObject("backup", options, { known });
+    const bounds = readBounds("backup", checked, this.#callTimeoutMs);
+    const { streamBackup, checkedPath, saveBackup } = await import("./backup.ts");
+    return saveBackup(checkedPath(file), streamBackup(this.#core, bounds), bounds.abortSignal);
   }
 
   /**

@@ -28,22 +28,22 @@ import {
   METADATA_KEY,
   SCHEDULE_RULES_LEVEL,
   SCHEDULE_WORKFLOW,
-} from "../model/names.ts";
+} from "../model/base/names.ts";
 import { nextTimes } from "./next-times.ts";
 import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
 import {
   CHOICES,
   checkScheduleId,
   checkTime,
+  parseSpec,
   type ScheduleInput,
-  specOf,
 } from "./schedule-options.ts";
 import { planTimes, upcomingTimes } from "./schedule-plan.ts";
 import type { ScheduleState } from "./schedule-spec.ts";
 import { choicesOf, type ScheduleSpec } from "./schedule-spec.ts";
 
 /** The client through which schedules are reached. */
-export interface ScheduleHost extends WorkflowClient, NewestWorkflows {
+export interface ScheduleClient extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
   machineTimeNow(): number;
 }
@@ -57,7 +57,7 @@ const SHOWN_MAX = 10;
 
 /** Creates a schedule, or updates the one with the same id. */
 export async function makeSchedule(
-  host: ScheduleHost,
+  client: ScheduleClient,
   workflow: AnyWorkflow | string,
   options: ScheduleOptions<unknown>,
 ): Promise<ScheduleHandle> {
@@ -65,51 +65,55 @@ export async function makeSchedule(
     known: ["scheduleId", "input", ...CHOICES],
   });
   checkScheduleId(scheduleId, "schedule.scheduleId");
-  const workflowName = nameOf(workflow);
-  const spec = await checkedSpec(host, { workflowName, input, choices });
-  await setUp(host, scheduleId, spec);
-  return new ScheduleHandle(host, scheduleId, typeof workflow === "string" ? null : workflow);
+  const workflowName = checkWorkflowName(workflow);
+  const spec = await checkedSpec(client, { workflowName, input, choices });
+  await setUp(client, scheduleId, spec);
+  return new ScheduleHandle(client, scheduleId, typeof workflow === "string" ? null : workflow);
 }
 
 /** Sends the specification to the schedule's run, starting the run if needed. */
-async function setUp(host: ScheduleHost, scheduleId: string, spec: ScheduleSpec): Promise<void> {
+async function setUp(
+  client: ScheduleClient,
+  scheduleId: string,
+  spec: ScheduleSpec,
+): Promise<void> {
   const workflowId = scheduleRunId(scheduleId);
   const start = { workflowId, input: { scheduleId, spec } };
   for (let left = TRIES_MAX - 1; ; left -= 1) {
     try {
-      await host.updateWithStart(scheduleWorkflow, start, "set", { spec, revision: null });
+      await client.updateWithStart(scheduleWorkflow, start, "set", { spec, revision: null });
       return;
     } catch (error) {
       const { cause } = error as Error;
       if (!(cause instanceof ScheduleNotFoundError) || left === 0) throw error;
       // The schedule was just deleted. A new one can start once its run has ended.
-      await host.getRun(workflowId).waitForCompletion({ timeout: ENDING_MS });
+      await client.getRun(workflowId).waitForCompletion({ timeout: ENDING_MS });
     }
   }
 }
 
 /** Returns the handle of a schedule. @throws {InvalidArgumentError} if the id is invalid. */
-export function scheduleOf(host: ScheduleHost, scheduleId: string): ScheduleHandle {
+export function scheduleHandle(client: ScheduleClient, scheduleId: string): ScheduleHandle {
   checkScheduleId(scheduleId, "getSchedule: scheduleId");
-  return new ScheduleHandle(host, scheduleId, null);
+  return new ScheduleHandle(client, scheduleId, null);
 }
 
 const DESCRIBED_AT_ONCE = 4;
 
 /** Returns one page of schedules. */
 export async function listSchedules(
-  host: ScheduleHost,
+  client: ScheduleClient,
   page: PageOptions | undefined,
   pause?: () => Promise<void>,
 ): Promise<SchedulePage> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
-  const { runs, nextCursor } = await host.listRuns(filter, page);
+  const { runs, nextCursor } = await client.listRuns(filter, page);
   const describe = ({
     workflowId,
   }: {
     workflowId: string;
   }): Promise<ScheduleDescription | null> => {
-    const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
+    const handle = new ScheduleHandle(client, workflowId.slice(scheduleRunId("").length), null);
     return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
       // It has been deleted meanwhile.
       if (error instanceof ScheduleNotFoundError) return null;
@@ -130,12 +134,12 @@ export async function listSchedules(
 /** The untyped implementation of the handle that `schedule` and `getSchedule` return. */
 export class ScheduleHandle implements Schedule {
   readonly scheduleId: string;
-  readonly #host: ScheduleHost;
+  readonly #client: ScheduleClient;
   /** Null if only the workflow's name is known. */
   readonly #workflow: AnyWorkflow | null;
 
-  constructor(host: ScheduleHost, scheduleId: string, workflow: AnyWorkflow | null) {
-    this.#host = host;
+  constructor(client: ScheduleClient, scheduleId: string, workflow: AnyWorkflow | null) {
+    this.#client = client;
     this.scheduleId = scheduleId;
     this.#workflow = workflow;
   }
@@ -154,8 +158,8 @@ export class ScheduleHandle implements Schedule {
     const workflowId = await this.#unwrap(this.#run.update("trigger"));
     const run: unknown =
       this.#workflow === null
-        ? this.#host.getRun(workflowId)
-        : this.#host.getRun(this.#workflow, workflowId);
+        ? this.#client.getRun(workflowId)
+        : this.#client.getRun(this.#workflow, workflowId);
     return run as WorkflowRun;
   }
 
@@ -181,7 +185,7 @@ export class ScheduleHandle implements Schedule {
     const parsed = optionsObject("update", changes, { known: ["input", ...CHOICES] });
     for (;;) {
       const { spec: before, revision } = await this.#state();
-      const spec = await checkedSpec(this.#host, changedBy(parsed, before));
+      const spec = await checkedSpec(this.#client, changedBy(parsed, before));
       // Retry if another caller has changed the schedule meanwhile.
       if (await this.#unwrap(this.#run.update("set", { spec, revision }))) return;
     }
@@ -231,7 +235,7 @@ export class ScheduleHandle implements Schedule {
     const { progress } = await planTimes(state.progress, {
       scheduleId: this.scheduleId,
       spec,
-      now: this.#host.machineTimeNow(),
+      now: this.#client.machineTimeNow(),
       isBlocked: workflowId !== null,
     });
     const { skipped } = progress;
@@ -246,7 +250,7 @@ export class ScheduleHandle implements Schedule {
   }
 
   get #run(): RunOf<typeof scheduleWorkflow> {
-    return this.#host.getRun(scheduleWorkflow, scheduleRunId(this.scheduleId));
+    return this.#client.getRun(scheduleWorkflow, scheduleRunId(this.scheduleId));
   }
 
   #state(options: ReadOptions = {}): Promise<ScheduleState> {
@@ -281,9 +285,9 @@ async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> 
 }
 
 /** Builds the specification, and checks that the workflow exists and accepts the input. */
-async function checkedSpec(host: ScheduleHost, parsed: ScheduleInput): Promise<ScheduleSpec> {
-  const spec = await specOf(parsed, host.payloadBytesMax);
-  const { workflow, input } = await host.newestOf(spec.workflowName, spec.input);
+async function checkedSpec(client: ScheduleClient, parsed: ScheduleInput): Promise<ScheduleSpec> {
+  const spec = await parseSpec(parsed, client.payloadBytesMax);
+  const { workflow, input } = await client.newestOf(spec.workflowName, spec.input);
   await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
   return spec;
 }
@@ -311,7 +315,7 @@ function changedBy(changes: ScheduleChanges, before: ScheduleSpec): ScheduleInpu
   return { workflowName, input, choices };
 }
 
-function nameOf(workflow: AnyWorkflow | string): string {
+function checkWorkflowName(workflow: AnyWorkflow | string): string {
   const name: unknown = typeof workflow === "string" ? workflow : workflow?.name;
   if (typeof name === "string") return name;
   const expected = "a definition or a name";

@@ -3,7 +3,7 @@ import { mergeMetadata } from "../api/metadata.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed, METADATA_KEY, utf8Size } from "../model/names.ts";
+import { assertWellFormed, METADATA_KEY, utf8Size } from "../model/base/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import { type Duration, parseDuration, timeToMs } from "../util/duration.ts";
 import { cronProblem } from "./cron.ts";
@@ -49,7 +49,7 @@ export function checkScheduleId(scheduleId: unknown, field: string): asserts sch
  * @throws {InvalidArgumentError} naming the invalid option.
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input, attributes or memo cannot be stored.
  */
-export async function specOf(
+export async function parseSpec(
   { workflowName, input, choices }: ScheduleInput,
   payloadBytesMax: number,
 ): Promise<ScheduleSpec> {
@@ -89,8 +89,8 @@ function timingOf(choices: ScheduleChoices): ScheduleTiming {
     const expected = "omitted when every is set (an interval has no time zone)";
     refuse("schedule.timeZone", expected, describeValue(timeZone));
   }
-  const startAt = timeOf("schedule.startAt", choices.startAt);
-  const endAt = timeOf("schedule.endAt", choices.endAt);
+  const startAt = parseTime("schedule.startAt", choices.startAt);
+  const endAt = parseTime("schedule.endAt", choices.endAt);
   if (startAt !== null && endAt !== null && endAt < startAt) {
     const [start, end] = [startAt, endAt].map((time) => new Date(time).toISOString());
     refuse("schedule.endAt", `no earlier than startAt (${start})`, `${end}`);
@@ -98,7 +98,7 @@ function timingOf(choices: ScheduleChoices): ScheduleTiming {
   const jitterMs = parseDuration(jitter, "schedule.jitter");
   const everyMs = every === undefined ? null : everyOf(every);
   const cronList = cron === undefined ? [] : expressionsOf(cron);
-  return { cron: cronList, everyMs, timeZone: zoneOf(timeZone), startAt, endAt, jitterMs };
+  return { cron: cronList, everyMs, timeZone: checkTimeZone(timeZone), startAt, endAt, jitterMs };
 }
 
 function everyOf(every: Duration): number {
@@ -123,7 +123,7 @@ function expressionsOf(cron: unknown): readonly string[] {
   });
 }
 
-function zoneOf(timeZone: unknown = "UTC"): string {
+function checkTimeZone(timeZone: unknown = "UTC"): string {
   try {
     if (typeof timeZone !== "string") throw new TypeError("not a string");
     new Intl.DateTimeFormat("en", { timeZone }).format(0);
@@ -134,7 +134,7 @@ function zoneOf(timeZone: unknown = "UTC"): string {
   }
 }
 
-function timeOf(field: string, raw: Date | number | undefined): number | null {
+function parseTime(field: string, raw: Date | number | undefined): number | null {
   return raw === undefined ? null : checkTime(field, raw);
 }
 

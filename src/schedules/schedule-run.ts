@@ -19,8 +19,8 @@ import {
   SCHEDULE_BLOCKED_BY,
   SCHEDULE_FORK,
   SCHEDULE_RULES,
-} from "../model/names.ts";
-import type { ScheduledStart } from "../workflow/execution/run-calls.ts";
+} from "../model/base/names.ts";
+import type { ScheduledStart } from "../workflow/execution/context/other-runs.ts";
 import { type DuePolicy, DueTimes } from "./due-times.ts";
 import { type DueTime, dueTimes, nextTimes } from "./next-times.ts";
 import {
@@ -441,14 +441,14 @@ export class ScheduleRun {
     const due = this.#times.next(this.#ctx.now(), policy);
     if (due !== undefined) return due;
     const [spec, scheduleId] = [this.#spec, this.#scheduleId];
-    const asked = { after: this.#times.state.knownThrough, count: TIMES_AT_ONCE };
+    const request = { after: this.#times.state.knownThrough, count: TIMES_AT_ONCE };
     // Compute the times in a step, on one node: other nodes may have different time zone data.
     const times = await this.#ctx.step(
       "raftwork:times",
-      () => dueTimes(spec, scheduleId, asked),
+      () => dueTimes(spec, scheduleId, request),
       STEP,
     );
-    const isCurrent = this.#times.state.knownThrough === asked.after && this.#spec === spec;
+    const isCurrent = this.#times.state.knownThrough === request.after && this.#spec === spec;
     if (isCurrent && this.#progress === null) this.#times.add(times);
     return undefined;
   }
@@ -463,8 +463,8 @@ export class ScheduleRun {
   /** Starts the first run of a range of past times. */
   async #startPast(range: Backfill): Promise<void> {
     const spec = this.#spec;
-    const asked = { after: range.after, count: 1 };
-    const [time] = await this.#ctx.step("raftwork:times", () => nextTimes(spec, asked), STEP);
+    const request = { after: range.after, count: 1 };
+    const [time] = await this.#ctx.step("raftwork:times", () => nextTimes(spec, request), STEP);
     const isOver = time === undefined || time > range.through;
     if (!isOver) {
       const workflowId = this.#idOf(time);
@@ -623,8 +623,6 @@ function initialTime({ startAt }: ScheduleSpec, now: number): number {
   const isNow = startAt !== null && startAt <= now && startAt > now - LATE_MS;
   return isNow ? startAt - 1 : now;
 }
-
-// ---- failed starts
 
 /** Transient errors: for example, no node has the workflow yet, or the one that has it does not respond. */
 const TRANSIENT_CODES: ReadonlySet<string> = new Set([

@@ -5,8 +5,8 @@
 import type { JsonObject, Metadata, OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
-import type { SCHEDULE_FORK, SCHEDULE_RULES } from "../model/names.ts";
-import { METADATA_KEY } from "../model/names.ts";
+import type { SCHEDULE_FORK, SCHEDULE_RULES } from "../model/base/names.ts";
+import { METADATA_KEY } from "../model/base/names.ts";
 import type { DueTimesState } from "./due-times.ts";
 import type { Progress } from "./schedule-plan.ts";
 import type { StartedTimes } from "./started-times.ts";
@@ -71,8 +71,6 @@ export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
     },
   };
 }
-
-// ---- input, state and messages of a schedule's own run
 
 /** A range of past times to run: (after, through]. */
 export interface Backfill {

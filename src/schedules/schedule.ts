@@ -9,7 +9,7 @@ import {
   SCHEDULE_RULES,
   SCHEDULE_RUN_PREFIX,
   SCHEDULE_WORKFLOW,
-} from "../model/names.ts";
+} from "../model/base/names.ts";
 import { type ScheduleContext, ScheduleRun } from "./schedule-run.ts";
 import type {
   Backfill,

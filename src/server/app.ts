@@ -14,35 +14,36 @@ import {
   RaftworkError,
   ValidationError,
 } from "../errors/index.ts";
-import { failureOf } from "../model/failure.ts";
-import { scheduleRunId } from "../schedules/schedule.ts";
-import { strictText } from "../util/file-text.ts";
-import { parseJson } from "../util/json-text.ts";
-import type { Logger } from "../util/logger.ts";
-import { signalRequestId } from "../workflow/execution/send-ids.ts";
-import { activeTracing } from "../workflow/execution/tracing.ts";
-import { checkRole, type RequestBindings } from "./access.ts";
 import type {
   ExactFailure,
   LeftAnswer,
   ProblemAnswer,
   StartedAnswer,
   TransferredAnswer,
-} from "./answers.ts";
+} from "../http/answers.ts";
 import {
   NotSignedInError,
   RateLimitedError,
   RequestRefusedError,
   RoleTooLowError,
-} from "./errors.ts";
-import type { Health } from "./health.ts";
-import type { Metrics } from "./metrics.ts";
+} from "../http/errors.ts";
+import { exactFailure, notTooDeep, type ValueView, withoutMessages } from "../http/values.ts";
+import { failureOf } from "../model/failure.ts";
+import { scheduleRunId } from "../schedules/schedule.ts";
+import { strictText } from "../util/file-text.ts";
+import { parseJson } from "../util/json-text.ts";
+import type { Logger } from "../util/logger.ts";
+import { signalRequestId } from "../workflow/execution/context/send-ids.ts";
+import { activeTracing } from "../workflow/execution/tracing.ts";
+import type { Caller } from "./access/access.ts";
+import { checkRole, type RequestBindings } from "./access/access.ts";
+import { API_PATH, decodePart, pathBelow } from "./base/paths.ts";
+import { isStreamed } from "./base/streaming.ts";
 import type { OpenRequests } from "./open-requests.ts";
 import type { PageFiles } from "./page-files.ts";
-import { API_PATH, decodePart, pathBelow } from "./paths.ts";
-import type { Caller, RequestContext, Route, RouteAnswer, RouteParts } from "./route.ts";
-import { isStreamed } from "./streaming.ts";
-import { exactFailure, notTooDeep, type ValueView, withoutMessages } from "./values.ts";
+import type { RequestContext, Route, RouteAnswer, RouteParts } from "./routes/route.ts";
+import type { Health } from "./stats/health.ts";
+import type { Metrics } from "./stats/metrics.ts";
 
 export interface ServerAppOptions extends RouteParts {
   readonly health: Health;
@@ -212,16 +213,16 @@ export class ServerApp {
     if (route.role !== null) checkRole(caller, route.role);
     if (route.method !== "GET") access.checkChange(request, route.role !== null);
     const url = new URL(request.url);
-    const { values, ...given } = parametersOf(url.searchParams);
+    const { values, ...rest } = parametersOf(url.searchParams);
     // A change that cannot be deduplicated refuses a request id. A read is safe to repeat as it is.
     const takesId = route.idempotencyKey !== undefined || !isChange(route);
-    const { requestId, ...others } = given;
-    const query = checked(v.strictObject(route.query ?? {}), takesId ? others : given, "the query");
+    const { requestId, ...others } = rest;
+    const query = checked(v.strictObject(route.query ?? {}), takesId ? others : rest, "the query");
     const key =
       checked(requestIdSchema, requestId, "requestId") ?? request.headers.get("idempotency-key");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const limitBytes = 2 * node.core.payloadBytesMax + BODY_EXTRA_BYTES;
-    const body = route.body === undefined ? {} : await bodyOf(request, route.body, limitBytes);
+    const body = route.body === undefined ? {} : await readBody(request, route.body, limitBytes);
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
     const callId = key && route.idempotencyKey !== undefined ? requestIdOf(route, path, key) : null;
     const client = key && callId ? node.runtime.forRequest(callId, key) : node.runtime;
@@ -246,9 +247,11 @@ export class ServerApp {
     const answer = await (tracing === null ? handle() : tracing.inRequest(request.headers, handle));
     if (answer instanceof Response) return answer;
     const { status } = answer;
-    const told = answer.body as Partial<StartedAnswer & TransferredAnswer & LeftAnswer> | undefined;
-    about.workflowId ??= told?.workflowId ?? null;
-    const nodeId = told?.leaderNodeId ?? told?.nodeId;
+    const answered = answer.body as
+      | Partial<StartedAnswer & TransferredAnswer & LeftAnswer>
+      | undefined;
+    about.workflowId ??= answered?.workflowId ?? null;
+    const nodeId = answered?.leaderNodeId ?? answered?.nodeId;
     if (nodeId !== undefined) about.nodeId = nodeId;
     if (answer.body === undefined) return new Response(null, { status });
     const headers = { "content-type": "application/json" };
@@ -355,11 +358,11 @@ function oneWord(isOk: boolean, [okWord, failedWord]: readonly [string, string])
 }
 
 /** Returns the query parameters. A repeated parameter becomes a list. */
-function parametersOf(given: URLSearchParams): Record<string, string | string[]> {
-  const names = new Set(given.keys());
+function parametersOf(input: URLSearchParams): Record<string, string | string[]> {
+  const names = new Set(input.keys());
   return Object.fromEntries(
     Array.from(names, (name) => {
-      const [first = "", ...others] = given.getAll(name);
+      const [first = "", ...others] = input.getAll(name);
       return [name, others.length === 0 ? first : [first, ...others]];
     }),
   );
@@ -479,7 +482,7 @@ function problem(fields: Omit<ProblemAnswer, "type">): ProblemAnswer {
  * @throws {InvalidArgumentError} if it is not UTF-8 JSON, has an integer that would be rounded, or does not match the schema.
  * @throws {PayloadTooLargeError} if it exceeds `limitBytes`; the rest is not read.
  */
-async function bodyOf<T>(
+async function readBody<T>(
   request: Request,
   schema: v.GenericSchema<unknown, T>,
   limitBytes: number,

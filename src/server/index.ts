@@ -1,16 +1,16 @@
 /** `raftwork/server`: the HTTP API and the page of a node. */
 
-/** Where a search found its text. */
-export type { RunMatch } from "../util/search-text.ts";
 /** Request and response types of the API. */
-export type * from "./answers.ts";
+export type * from "../http/answers.ts";
 /** Errors for refused requests. */
 export {
   NotSignedInError,
   RateLimitedError,
   RequestRefusedError,
   RoleTooLowError,
-} from "./errors.ts";
+} from "../http/errors.ts";
+/** Where a search found its text. */
+export type { RunMatch } from "../util/search-text.ts";
+export type { ServeOptions } from "./access/serve-options.ts";
 /** Opens the server of a node. */
 export { type RaftworkServer, serve } from "./serve.ts";
-export type { ServeOptions } from "./serve-options.ts";

@@ -9,27 +9,27 @@ import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, ListenFailedError } from "../errors/index.ts";
 import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { detached } from "../util/async-context.ts";
-import { Access, type RequestBindings } from "./access.ts";
-import { ServerApp, type ServerAppOptions } from "./app.ts";
-import { BulkOperations } from "./bulk-operations.ts";
-import { Causes } from "./causes.ts";
-import { ChangeFeed } from "./changes.ts";
-import { Figures } from "./figures.ts";
-import { Health } from "./health.ts";
-import { Metrics } from "./metrics.ts";
-import { OpenRequests } from "./open-requests.ts";
-import { PageFiles } from "./page-files.ts";
-import { ROUTES } from "./routes.ts";
+import { Access, type RequestBindings } from "./access/access.ts";
 import {
   asPem,
   type CheckedOptions,
   checkAuthority,
   checkServeOptions,
   type ServeOptions,
-} from "./serve-options.ts";
-import { ServedNode } from "./served-node.ts";
+} from "./access/serve-options.ts";
+import { Tokens } from "./access/tokens.ts";
+import { ServerApp, type ServerAppOptions } from "./app.ts";
+import { ServedNode } from "./base/served-node.ts";
+import { OpenRequests } from "./open-requests.ts";
+import { PageFiles } from "./page-files.ts";
+import { ChangeFeed } from "./reads/changes.ts";
+import { BulkOperations } from "./routes/bulk-operations.ts";
+import { ROUTES } from "./routes/routes.ts";
 import { writeServerFile } from "./server-file.ts";
-import { Tokens } from "./tokens.ts";
+import { Causes } from "./stats/causes.ts";
+import { Figures } from "./stats/figures.ts";
+import { Health } from "./stats/health.ts";
+import { Metrics } from "./stats/metrics.ts";
 
 const NO_AUTH =
   "the server has no auth: every caller that a proxy on this machine lets through may do everything; set auth.tokensFile or auth.authenticate";
@@ -83,7 +83,7 @@ export async function serve(
   const audit =
     checked.audit === null
       ? logger
-      : await (await import("./audit-chain.ts")).openAuditChain(checked.audit, {
+      : await (await import("./access/audit-chain.ts")).openAuditChain(checked.audit, {
           nodeId: runtime.nodeId,
           dataDir,
           logger,

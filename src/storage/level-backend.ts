@@ -15,7 +15,7 @@ import {
 import { InvariantError } from "../util/assert.ts";
 import { rename, writeFile } from "../util/files.ts";
 import { DataDir, type DataDirOptions, DataPaths, LockDeadline } from "./base/data-dir.ts";
-import { bytesOf } from "./base/durable-files.ts";
+import { readIfExists } from "./base/durable-files.ts";
 import { type JournalDiskOptions, JournalOnDisk } from "./journal/disk.ts";
 import type { HintFile, KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
 import { checkLevelDirectory, type LevelState } from "./table/level-check.ts";
@@ -202,7 +202,7 @@ function asFailure(operation: string, cause: unknown): Error {
 /** A file that is replaced by renaming, without a sync. */
 function hintOnDisk(path: string): HintFile {
   return {
-    read: () => bytesOf(path),
+    read: () => readIfExists(path),
     write: async (bytes) => {
       await writeFile(`${path}.new`, bytes);
       await rename(`${path}.new`, path);

@@ -6,7 +6,7 @@
  * The pending writes of a crashed process never settle.
  */
 import { DataDirLockedError, RuntimeClosedError, StorageFailedError } from "../errors/index.ts";
-import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../model/state-reader.ts";
+import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../model/state/state-reader.ts";
 import { invariant } from "../util/assert.ts";
 import { type Random, SeededRandom } from "../util/random.ts";
 import { type Scheduler, systemScheduler } from "../util/scheduler.ts";

@@ -120,7 +120,7 @@ export class NodeStore {
         const { NodeEncryption } = await import("./encryption/node-encryption.ts");
         encrypted = { NodeEncryption, settings: options.encryption };
       }
-      const node = new NodeStore(backend, settingsOf(options), encrypted);
+      const node = new NodeStore(backend, checkSettings(options), encrypted);
       await node.#load();
       return node;
     } catch (error) {
@@ -440,22 +440,22 @@ function encryptParts(parts: readonly JournalPart[], cipher: EntryCipher): Journ
 
 /** Returns the hard state and last entry of each group, as recorded in the journal. */
 function standingsIn({ groups }: LoadedJournal): GroupLogState[] {
-  return Array.from(groups, ([group, { hardState, toldIndex, index }]): GroupLogState => {
+  return Array.from(groups, ([group, { hardState, notifiedIndex, index }]): GroupLogState => {
     const { lastIndex, lastTerm } = index;
-    return { group, hardState, toldIndex, last: { index: lastIndex, term: lastTerm } };
+    return { group, hardState, notifiedIndex, last: { index: lastIndex, term: lastTerm } };
   });
 }
-
-// NodeWrites performs all writes: flushes to the journal, batches to the database, and the watermark file.
-//
-// Invariants: at most one flush and one batch are in progress. Each kind is numbered consecutively. A batch writes a record under its
-// number, and the newest `SAVE_RECORDS_KEPT` records are retained. After the first failure, all writes fail.
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 type WriteKind = "flush" | "save";
 
-/** The write path of one node. */
+/**
+ * NodeWrites performs all writes: flushes to the journal, batches to the database, and the watermark file.
+ *
+ * Invariants: at most one flush and one batch are in progress. Each kind is numbered consecutively. A batch writes a record under its
+ * number, and the newest `SAVE_RECORDS_KEPT` records are retained. After the first failure, all writes fail.
+ */
 class NodeWrites {
   readonly #backend: StorageBackend;
   readonly #store: KeyValueStore;
@@ -691,7 +691,7 @@ interface StorageSettings extends TrailingLimits {
 }
 
 /** Fills in default values. @throws {InvalidArgumentError} when an option is out of range. */
-function settingsOf(options: NodeStoreOptions): StorageSettings {
+function checkSettings(options: NodeStoreOptions): StorageSettings {
   const settings: StorageSettings = {
     trailingEntries: options.trailingEntries ?? 10_000,
     trailingBytes: options.trailingBytes ?? 64 * 1024 * 1024,

@@ -7,7 +7,7 @@
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
-import type { StateRow } from "../model/state-reader.ts";
+import type { StateRow } from "../model/state/state-reader.ts";
 import { EMPTY_CONF_STATE } from "../raft/types.ts";
 import { DataDir, DataPaths } from "./base/data-dir.ts";
 import { syncDirectory } from "./base/durable-files.ts";

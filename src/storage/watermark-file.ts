@@ -12,7 +12,12 @@ import { type OpenFile, open, rename, writeFile } from "../util/files.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { seal, unseal } from "./base/checksum.ts";
 import type { DataPaths } from "./base/data-dir.ts";
-import { bytesOf, SYNCED_FLAGS, syncDirectory, WRITES_ARE_SYNCED } from "./base/durable-files.ts";
+import {
+  readIfExists,
+  SYNCED_FLAGS,
+  syncDirectory,
+  WRITES_ARE_SYNCED,
+} from "./base/durable-files.ts";
 import {
   decodeWatermark,
   encodeWatermark,
@@ -28,7 +33,7 @@ const WATERMARK_KEY = "WITNESS";
 export async function readWatermark(backend: StorageBackend): Promise<WatermarkRecord | undefined> {
   const sealed = await backend.watermark.read();
   if (sealed === undefined) return undefined;
-  const record = watermarkOf(sealed);
+  const record = parseWatermarkFile(sealed);
   if (record !== undefined) return record;
   throw new StorageCorruptedError({
     dataDir: backend.location,
@@ -37,7 +42,7 @@ export async function readWatermark(backend: StorageBackend): Promise<WatermarkR
 }
 
 /** Decodes the contents of the file. Returns undefined if they are corrupt. */
-export function watermarkOf(sealed: Uint8Array): WatermarkRecord | undefined {
+export function parseWatermarkFile(sealed: Uint8Array): WatermarkRecord | undefined {
   const value = unseal(WATERMARK_KEY, sealed);
   try {
     return value && decodeWatermark(value);
@@ -184,7 +189,7 @@ export class WatermarkOnDisk implements WatermarkFile {
 
   async read(): Promise<Uint8Array | undefined> {
     try {
-      const bytes = await bytesOf(this.#directory.watermarkPath);
+      const bytes = await readIfExists(this.#directory.watermarkPath);
       return bytes && newestContent(bytes);
     } catch (cause) {
       throw new StorageFailedError({ operation: "reading the file WITNESS", cause });

@@ -234,8 +234,6 @@ function withDefaults(faults: MemoryNetworkFaults = {}): AllFaults {
   };
 }
 
-// ---- wires and streams
-
 /** One process's connection to a MemoryNetwork. */
 class MemoryWire implements Wire {
   readonly host: string;

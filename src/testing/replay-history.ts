@@ -8,9 +8,9 @@ import { originalOf } from "../api/history-view.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, NonDeterminismError } from "../errors/index.ts";
 import type { ActiveRun } from "../machine/effects.ts";
-import { type RunStart, TIMEOUT_KEY } from "../model/command.ts";
+import { PAYLOAD_BYTES_MAX } from "../model/base/limits.ts";
+import { type RunStart, TIMEOUT_KEY } from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
-import { PAYLOAD_BYTES_MAX } from "../model/limits.ts";
 import {
   invalidHistory,
   parseRecording,
@@ -20,7 +20,7 @@ import {
 import { systemScheduler } from "../util/scheduler.ts";
 import { asActive, ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
-import type { ExecutorSettings } from "../workflow/execution/executor-host.ts";
+import type { ExecutorSettings } from "../workflow/execution/executor-owner.ts";
 import type { RegisteredWorkflow } from "../workflow/execution/registry.ts";
 import { noGuard } from "../workflow/execution/run-guard.ts";
 import { StepOptionsReader } from "../workflow/execution/step-options.ts";
@@ -65,8 +65,8 @@ export async function replayHistory(
       found: typeof definition,
     });
   }
-  const events = await eventsOf(history);
-  const { workflowName, workflowVersion } = startOf(events);
+  const events = await readEvents(history);
+  const { workflowName, workflowVersion } = checkStart(events);
   const { name, version } = definition;
   if (workflowName !== name || workflowVersion !== version) {
     throw new InvalidArgumentError({
@@ -117,7 +117,7 @@ export async function feedHistory(
 }
 
 /** Returns the first command of a history. @throws {InvalidArgumentError} if it is not the start of a run. */
-export function startOf(events: readonly RunEvent[]): RunStart {
+export function checkStart(events: readonly RunEvent[]): RunStart {
   const command = events[0]?.command;
   if (command?.type === "RunStart") return command;
   const found = `${command?.type ?? "nothing"} first`;
@@ -125,7 +125,7 @@ export function startOf(events: readonly RunEvent[]): RunStart {
 }
 
 function runOf(events: readonly RunEvent[], runNumber: number): ActiveRun {
-  const { workflowId, runId, workflowName, workflowVersion } = startOf(events);
+  const { workflowId, runId, workflowName, workflowVersion } = checkStart(events);
   const lastSeq = events.length - 1;
   return asActive({
     workflowId,
@@ -137,7 +137,7 @@ function runOf(events: readonly RunEvent[], runNumber: number): ActiveRun {
     historyLength: lastSeq + 1,
     historyBytes: events[lastSeq]?.historyBytes ?? 0,
     cancelRequested: events.some(({ command }) => command.type === "Cancel"),
-    parkedThrough: null,
+    suspendedThrough: null,
     pauseSeq: null,
     retentionMs: null,
     flags: 0,
@@ -195,12 +195,12 @@ export type ShownHistory = AsyncIterable<HistoryEvent> | Iterable<HistoryEvent>;
  * ```
  */
 export async function recordHistory(history: ShownHistory): Promise<string> {
-  const lines = [RECORDING_HEADER, ...(await eventsOf(history)).map(recordedLine)];
+  const lines = [RECORDING_HEADER, ...(await readEvents(history)).map(recordedLine)];
   return `${lines.join("\n")}\n`;
 }
 
 /** Returns the events of a recording or of `run.history()`. @throws {InvalidArgumentError} for anything else. */
-async function eventsOf(history: ShownHistory | string): Promise<RunEvent[]> {
+async function readEvents(history: ShownHistory | string): Promise<RunEvent[]> {
   if (typeof history === "string") return checked(parseRecording(history));
   if (!isIterable(history))
     throw invalidHistory("the result of run.history()", describeValue(history));
@@ -223,6 +223,6 @@ function isIterable(history: unknown): boolean {
 }
 
 function checked(events: RunEvent[]): RunEvent[] {
-  startOf(events);
+  checkStart(events);
   return events;
 }

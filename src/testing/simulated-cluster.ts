@@ -8,12 +8,12 @@
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { RuntimeEvents } from "../api/events.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
-import { resultOf, updateResultOf } from "../api/run-handle.ts";
+import { unwrapResult, unwrapUpdateResult } from "../api/run-handle.ts";
 import type { RunEnding, RunTarget, StartedUpdate, WorkflowService } from "../api/service.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { RaftworkError, RuntimeClosedError, TestStalledError } from "../errors/index.ts";
-import type { Outcome } from "../model/command.ts";
-import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/limits.ts";
+import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
+import type { Outcome } from "../model/commands/command.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
 import { checkExecution, checkSizes } from "../runtime/options.ts";
@@ -31,7 +31,7 @@ import {
 import { TestClock } from "./test-clock.ts";
 import { TestPump } from "./test-pump.ts";
 import {
-  seedOf,
+  checkSeed,
   startMs,
   TEST_TIMING,
   type TestRuntimeOptions,
@@ -100,7 +100,7 @@ export class SimulatedCluster {
 
   constructor(nodeIds: readonly string[], options: TestRuntimeOptions, hooks: ClusterHooks = {}) {
     const { logger = silentLogger, workflows = [] } = options;
-    const seed = seedOf(options);
+    const seed = checkSeed(options);
     const clock = new TestClock(startMs(options.startTime));
     this.nodeIds = nodeIds;
     this.#sides = [nodeIds];
@@ -351,9 +351,9 @@ export class SimulatedCluster {
         throw error;
       }
       // Handles would throw these errors later, where the seed cannot be added.
-      if (name === "ending") resultOf((args[0] as RunTarget).workflowId, answer as RunEnding);
+      if (name === "ending") unwrapResult((args[0] as RunTarget).workflowId, answer as RunEnding);
       if (name === "updateOutcome") {
-        updateResultOf(args[0] as string, (args[1] as StartedUpdate).name, answer as Outcome);
+        unwrapUpdateResult(args[0] as string, (args[1] as StartedUpdate).name, answer as Outcome);
       }
       return answer;
     }
@@ -411,8 +411,5 @@ function callOn(
   name: keyof WorkflowService,
   args: readonly unknown[],
 ): unknown {
-  return (group.calls[name] as (...given: readonly unknown[]) => unknown).call(
-    group.calls,
-    ...args,
-  );
+  return (group.calls[name] as (...args: readonly unknown[]) => unknown).call(group.calls, ...args);
 }

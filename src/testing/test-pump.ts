@@ -184,8 +184,6 @@ function realTime(): Promise<void> {
   });
 }
 
-// ---- calls and events that advance time while they are awaited
-
 /** Wraps the service of the current node, so that time advances while one of its calls is awaited. */
 export function pumpedService(current: () => WorkflowService, pump: TestPump): WorkflowService {
   const during = <T>(call: (service: WorkflowService) => Promise<T>): Promise<T> =>

@@ -15,7 +15,7 @@ import { describeValue, optionsObject } from "../api/options.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { GraphNodeRegistry } from "../graph/graph-registry.ts";
-import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/limits.ts";
+import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
 import type { TimingOptions } from "../replica/options.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
@@ -161,7 +161,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       realTimeMs: parseDuration(options.stepGrace ?? "100ms", "stepGrace"),
       waiting: () => waitingIn(instance.core),
     });
-    const service = pumpedService(() => nodeOf(instance).group.calls, pump);
+    const service = pumpedService(() => openedCore(instance).group.calls, pump);
     super({
       service: () => service,
       registry: {
@@ -194,7 +194,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
   static async open(options?: TestRuntimeOptions): Promise<TestRuntime> {
     const parsed = optionsObject("TestRuntime.open", options, TEST_OPTIONS);
     const { logger = silentLogger } = parsed;
-    const seed = seedOf(parsed);
+    const seed = checkSeed(parsed);
     const clock = new TestClock(startMs(parsed.startTime));
     const runtime = new TestRuntime({
       options: parsed,
@@ -277,7 +277,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     });
     const downtimeMs = parseDuration(downtime, "restart.downtime");
     const { clock, disk, steps } = this.#parts;
-    nodeOf(this.#instance).abandon();
+    openedCore(this.#instance).abandon();
     this.#instance.core = null;
     disk.crash();
     clock.clear();
@@ -289,7 +289,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
 
   /** Registers a workflow. It stays registered across restarts. @throws {WorkflowAlreadyRegisteredError} */
   registerWorkflow<W extends AnyWorkflow>(definition: W): W {
-    nodeOf(this.#instance).group.definitionAdded(this.#instance.registry.add(definition));
+    openedCore(this.#instance).group.definitionAdded(this.#instance.registry.add(definition));
     this.#workflows = [...this.#workflows, definition];
     return definition;
   }
@@ -347,7 +347,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
   }
 }
 
-function nodeOf({ core }: Instance): NodeCore {
+function openedCore({ core }: Instance): NodeCore {
   if (core === null) throw new RuntimeClosedError();
   return core;
 }
@@ -384,7 +384,7 @@ export function graphOf(
 }
 
 /** Validates the option `seed`. */
-export function seedOf({ seed = 1 }: TestRuntimeOptions): number {
+export function checkSeed({ seed = 1 }: TestRuntimeOptions): number {
   if (Number.isSafeInteger(seed)) return seed;
   const found = describeValue(seed);
   throw new InvalidArgumentError({ field: "seed", expected: "a whole number", found });

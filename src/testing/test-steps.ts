@@ -2,9 +2,9 @@
 import type { StepFn } from "../api/context.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { isThenable } from "../util/thenable.ts";
-import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
+import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
 import type { StepsInFlight } from "./test-pump.ts";
 
 /** The steps of one test runtime. */

@@ -9,7 +9,6 @@
  * sender retries; this is not an identity refusal. Calls that name no cluster (gossip, joining) are handled.
  */
 import type { TimerHandle } from "../util/scheduler.ts";
-import type { CallServer } from "./calls.ts";
 import { type AcceptedStream, certificateRefusal, REFUSED_METHOD } from "./certified-ids.ts";
 import { A_PEER, type TransportCommon } from "./common.ts";
 import { type NameDifference, nameDifference, type RefusalFields } from "./identity.ts";
@@ -21,6 +20,7 @@ import {
   type Opening,
   type SnapshotWant,
 } from "./records.ts";
+import type { CallServer } from "./rpc.ts";
 import type { Peer } from "./transport.ts";
 import type { WireHandler, WireMethod, WireStream } from "./wire.ts";
 

@@ -18,7 +18,7 @@
  * Boot ids are compared per stream, not per node. A process that reopens a stream keeps its other streams. A stream dialled to the new
  * process before its Opening arrived is not dropped. An unknown boot id ("", from an older version) never counts as different.
  */
-import { malformed } from "../model/wire.ts";
+import { malformed } from "../model/wire/wire.ts";
 
 /** Boot id of a node that does not send one: an older version, or a stream where it does not matter. */
 export const UNKNOWN_BOOT_ID = "";

@@ -7,7 +7,7 @@
 import { crc32 } from "node:zlib";
 import protobuf from "protobufjs/minimal.js";
 import { raftwork } from "../gen/raftwork.js";
-import { bytes, choice, decodeWith, flag, malformed, uint32, uint64 } from "../model/wire.ts";
+import { bytes, choice, decodeWith, flag, malformed, uint32, uint64 } from "../model/wire/wire.ts";
 import { isLocalType } from "../raft/message-check.ts";
 import {
   type ConfState,

@@ -168,15 +168,15 @@ class ReloadableCredentials extends ServerCredentials {
   }
 }
 
-// ClosableCredentials wraps channel credentials so that a closed channel never reconnects.
-//
-// In @grpc/grpc-js, a channel that is closed during its backoff still connects when the backoff ends, and retries until it succeeds. That
-// connection leaks for as long as both processes run. The workaround uses the connector, which the channel consults before every attempt
-// and destroys on close.
-
 type Create = ChannelCredentials["_createSecureConnector"];
 
-/** Credentials for one channel that refuse to connect once it is closed. */
+/**
+ * ClosableCredentials wraps channel credentials so that a closed channel never reconnects.
+ *
+ * In @grpc/grpc-js, a channel that is closed during its backoff still connects when the backoff ends, and retries until it succeeds. That
+ * connection leaks for as long as both processes run. The workaround uses the connector, which the channel consults before every attempt
+ * and destroys on close.
+ */
 export class ClosableCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
 

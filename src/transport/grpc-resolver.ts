@@ -77,18 +77,18 @@ class NameResolver implements experimental.Resolver {
 
 registerResolver(SCHEME, NameResolver);
 
-// HostLookups resolves host names, one at a time. A system lookup cannot be cancelled, and a process runs at most two at once. If every
-// dial started its own while the name server is unresponsive, they would starve the rest of the program.
-//
-// If a lookup is slow, the caller gets the previous result, so a peer is dialled at its last known address.
-
 /** Resolves a host to its IP addresses. Settles only when the system lookup has completed. */
 type FindHost = (host: string) => Promise<readonly string[]>;
 
 /** Time to wait for a lookup before returning the previous result, in ms. */
 const USE_PREVIOUS_AFTER_MS = 250;
 
-/** The host name lookups of one thread. */
+/**
+ * HostLookups resolves host names, one at a time. A system lookup cannot be cancelled, and a process runs at most two at once. If every
+ * dial started its own while the name server is unresponsive, they would starve the rest of the program.
+ *
+ * If a lookup is slow, the caller gets the previous result, so a peer is dialled at its last known address.
+ */
 export class HostLookups {
   readonly #find: FindHost;
   /** Lookups in flight, by host. Concurrent callers share one. */
@@ -114,11 +114,6 @@ export class HostLookups {
     } finally {
       clearTimeout(timer);
     }
-  }
-
-  /** Returns true if a lookup of the host is pending and there is no previous result. */
-  isWaitingFor(host: string): boolean {
-    return this.#pending.has(host) && !this.#found.has(host);
   }
 
   #start(host: string): Promise<readonly string[]> {

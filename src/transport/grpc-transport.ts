@@ -85,17 +85,6 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
   return openWireTransport({ ...options, wire });
 }
 
-// GrpcWire implements Wire on @grpc/grpc-js. It uses only byte streams: no generated stubs, retries, service config or proxy. Frames,
-// calls and snapshots use separate connections, so that a snapshot does not delay heartbeats.
-//
-// Caveats of the library, and their workarounds:
-// - Servers ignore the flow-control window option, so the side that receives the bulk of the data dials.
-// - By default, clients share a connection per address, and read proxies from the environment and service config from DNS. All three are
-//   disabled.
-// - Its backoff would delay redials, so a failed connection is discarded.
-// - A status may arrive before the last messages are read, so it is handled one turn later.
-// - Without channelz, `forceShutdown()` leaves accepted connections open, so the wire tracks their sockets and destroys them.
-
 /** Options of a wire over gRPC. */
 interface GrpcWireOptions {
   readonly settings: TransportSettings;
@@ -118,7 +107,18 @@ const METHODS: Readonly<Record<WireMethod, MethodDefinition<Buffer, Buffer>>> = 
   Snapshot: methodOf("Snapshot"),
 });
 
-/** One process's access to the network, over gRPC. */
+/**
+ * GrpcWire implements Wire on @grpc/grpc-js. It uses only byte streams: no generated stubs, retries, service config or proxy. Frames,
+ * calls and snapshots use separate connections, so that a snapshot does not delay heartbeats.
+ *
+ * Caveats of the library, and their workarounds:
+ * - Servers ignore the flow-control window option, so the side that receives the bulk of the data dials.
+ * - By default, clients share a connection per address, and read proxies from the environment and service config from DNS. All three are
+ *   disabled.
+ * - Its backoff would delay redials, so a failed connection is discarded.
+ * - A status may arrive before the last messages are read, so it is handled one turn later.
+ * - Without channelz, `forceShutdown()` leaves accepted connections open, so the wire tracks their sockets and destroys them.
+ */
 export class GrpcWire implements Wire {
   readonly #options: GrpcWireOptions;
   readonly #credentials: GrpcCredentials;

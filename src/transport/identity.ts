@@ -3,9 +3,9 @@
  * address, is never mistaken for it.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { type Answer, NO_NAME } from "./records.ts";
-import type { IncomingCall, NodeName } from "./transport.ts";
+import type { IncomingRpc, NodeName } from "./transport.ts";
 
 /** The expected fields of a node's name. Fields that are missing, "" or 0 are not compared. */
 export type ExpectedName = { readonly [K in keyof NodeName]?: NodeName[K] | undefined };
@@ -64,7 +64,7 @@ export class CallerMismatchError extends Error {
 }
 
 /** Checks the id that a verified caller claims in its request. @throws {CallerMismatchError} when it is another node's. */
-export function assertCallerIs(nodeId: string, { from, isVerified }: IncomingCall): void {
+export function assertCallerIs(nodeId: string, { from, isVerified }: IncomingRpc): void {
   const difference = isVerified ? nameDifference({ nodeId }, from) : null;
   if (difference !== null) throw new CallerMismatchError(difference);
 }

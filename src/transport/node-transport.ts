@@ -6,7 +6,7 @@
  * synchronously from a method, and never after `close`.
  */
 import { InvalidArgumentError, PeerUnreachableError, RuntimeClosedError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { invariant } from "../util/assert.ts";
 import { SeededIds, secureIds } from "../util/ids.ts";
 import { type Logger, silentLogger } from "../util/logger.ts";
@@ -15,12 +15,12 @@ import { type Scheduler, systemScheduler, type TimerHandle } from "../util/sched
 import { Acceptor, type Opener } from "./acceptor.ts";
 import { parseAddress } from "./address.ts";
 import { bootIdOf } from "./boot-id.ts";
-import { CallClient, type CallDestination, CallServer } from "./calls.ts";
 import { TransportCommon } from "./common.ts";
 import { CallerMismatchError, LocalIdentity } from "./identity.ts";
 import { checkSettings, type TransportLimits, type TransportTiming } from "./options.ts";
 import { PeerReceiver } from "./peer-receiver.ts";
 import { PeerSender } from "./peer-sender.ts";
+import { CallClient, type CallDestination, CallServer } from "./rpc.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { SNAPSHOT_METHOD, SnapshotSender } from "./snapshot-sender.ts";
 import type {
@@ -28,7 +28,7 @@ import type {
   CallOptions,
   CallTarget,
   GroupMessage,
-  IncomingCall,
+  IncomingRpc,
   ListenOptions,
   NodeName,
   OutgoingSnapshot,
@@ -269,7 +269,7 @@ export class NodeTransport implements Transport {
     return () => link.sender.closed(stream);
   }
 
-  async #handleOffer(payload: Uint8Array, { from }: IncomingCall): Promise<Uint8Array> {
+  async #handleOffer(payload: Uint8Array, { from }: IncomingRpc): Promise<Uint8Array> {
     const mismatch = this.#acceptor.unknownPeerIn({ from });
     if (mismatch !== null) throw new CallerMismatchError(mismatch);
     this.#snapshotReceiver.offered(from, payload);

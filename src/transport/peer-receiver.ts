@@ -5,7 +5,7 @@
  * redialled immediately. If that fails, the peer is down. Redials continue with exponential backoff until one succeeds; a connection from
  * the peer triggers one immediately.
  */
-import { malformed } from "../model/wire.ts";
+import { malformed } from "../model/wire/wire.ts";
 import { invariant } from "../util/assert.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import { isOtherBootId, UNKNOWN_BOOT_ID } from "./boot-id.ts";

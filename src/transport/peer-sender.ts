@@ -135,11 +135,6 @@ export class PeerSender {
   }
 }
 
-// PeerQueue holds the messages for one peer, up to a byte limit.
-//
-// Invariants: urgent messages (votes, heartbeats, leadership transfers) are sent first and never refused. If too many accumulate, a newer
-// one replaces older ones of its kind. All other messages are refused above the limit.
-
 interface QueuedMessage {
   readonly item: GroupMessage;
   readonly bytes: number;
@@ -162,7 +157,12 @@ export function isUrgent({ message }: GroupMessage): boolean {
   return URGENT.has(message.type);
 }
 
-/** The queue of messages for one peer. */
+/**
+ * PeerQueue holds the messages for one peer, up to a byte limit.
+ *
+ * Invariants: urgent messages (votes, heartbeats, leadership transfers) are sent first and never refused. If too many accumulate, a newer
+ * one replaces older ones of its kind. All other messages are refused above the limit.
+ */
 export class PeerQueue {
   readonly #bytesMax: number;
   #urgent: QueuedMessage[] = [];

@@ -5,8 +5,8 @@
  * Invariant: decoders validate what they return, and the result owns its bytes. Invalid input throws MalformedBytesError.
  */
 import { raftwork } from "../gen/raftwork.js";
-import { nameProblem } from "../model/names.ts";
-import { bytes, decodeWith, malformed, text, uint32, uint64 } from "../model/wire.ts";
+import { nameProblem } from "../model/base/names.ts";
+import { bytes, decodeWith, malformed, text, uint32, uint64 } from "../model/wire/wire.ts";
 import { bootIdFromWire, bootIdToWire, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { NodeName } from "./transport.ts";
 

@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { RuntimeClosedError, SnapshotTransferError } from "../errors/index.ts";
-import { malformed } from "../model/wire.ts";
+import { malformed } from "../model/wire/wire.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import { TaskGroup } from "../util/task-group.ts";
@@ -100,12 +100,6 @@ export class SnapshotReceiver {
   }
 }
 
-// SnapshotIntake receives one snapshot. It reopens a broken stream, buffers parts until the listener consumes them, and reports the
-// outcome to the sender.
-//
-// Invariants: parts are delivered in order, each once, after their checksum has been verified. The iteration ends only if the count and
-// digest of all parts match the sender's. The window limits the buffer.
-
 interface IntakeOptions {
   readonly common: TransportCommon;
   readonly from: NodeName;
@@ -123,7 +117,13 @@ interface Attempt {
   isAnswered: boolean;
 }
 
-/** One snapshot that is being received. */
+/**
+ * SnapshotIntake receives one snapshot. It reopens a broken stream, buffers parts until the listener consumes them, and reports the
+ * outcome to the sender.
+ *
+ * Invariants: parts are delivered in order, each once, after their checksum has been verified. The iteration ends only if the count and
+ * digest of all parts match the sender's. The window limits the buffer.
+ */
 class SnapshotIntake implements AsyncIterator<Uint8Array> {
   readonly #options: IntakeOptions;
   readonly #controller = new AbortController();

@@ -74,7 +74,7 @@ export interface CallOptions {
 }
 
 /** Context of a call, passed to its handler with the payload. */
-export interface IncomingCall {
+export interface IncomingRpc {
   /** Name that the caller claims. With mutual TLS, only holders of the cluster's certificates can call. */
   readonly from: CallerName;
   /** True if the caller's node id was checked against its certificate. */
@@ -88,7 +88,7 @@ export interface IncomingCall {
  * distinguish. A rejection is logged here and reaches the caller as RemoteCallError. A CallerMismatchError reaches the caller as
  * PeerMismatchError, is counted in `identityRefused` and is logged once.
  */
-export type CallHandler = (payload: Uint8Array, call: IncomingCall) => Promise<Uint8Array>;
+export type CallHandler = (payload: Uint8Array, call: IncomingRpc) => Promise<Uint8Array>;
 
 /** A snapshot to send. */
 export interface OutgoingSnapshot {

@@ -12,14 +12,14 @@ import {
 } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
-import type { RunName } from "../model/state-keys.ts";
-import type { StepReports } from "../model/step-messages.ts";
+import type { StepReports } from "../model/commands/step-messages.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { AppliedEffects } from "./apply/applied-effects.ts";
 import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
-import { isParked } from "./cache/eviction.ts";
+import { isRecordedAsSuspended } from "./cache/eviction.ts";
 import {
   type QueryResult,
   queryRun,
@@ -28,12 +28,12 @@ import {
   stepsOnNode,
 } from "./cache/run-status.ts";
 import {
-  type ExecutorHost,
+  type ExecutorOwner,
   RunExecutor,
   type RunWarning,
   type TurnWork,
 } from "./execution/executor.ts";
-import type { RunMetadata } from "./execution/function-call.ts";
+import type { RunMetadata } from "./execution/function-execution.ts";
 import { watchRejections } from "./execution/rejection-watch.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
@@ -57,7 +57,7 @@ const CHANGED_CODE_FIX =
   "or terminate the run; in development, start with an empty data directory";
 
 /** The runs of one group on this node. */
-export class WorkflowEngine implements ExecutorHost {
+export class WorkflowEngine implements ExecutorOwner {
   /** Runs steps for leaders on other nodes; null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
   readonly settings: EngineSettings;
@@ -122,7 +122,7 @@ export class WorkflowEngine implements ExecutorHost {
     });
     this.#cachedRuns = new CachedRuns({
       ...options,
-      host: this,
+      owner: this,
       dispatcher: this.#dispatcher,
       isActive: (slot) => this.#slots.get(slot.run) === slot,
       evicted: (slot) => {
@@ -153,7 +153,7 @@ export class WorkflowEngine implements ExecutorHost {
   load(): void {
     // Oldest first. A suspended run has nothing to do until its next event.
     for (const run of this.#slots.loaded()) {
-      if (isParked(run) && this.#guard.suspicionOf(run) === null) continue;
+      if (isRecordedAsSuspended(run) && this.#guard.suspicionOf(run) === null) continue;
       this.#cachedRuns.hydrateSoon(this.#slots.add(run));
     }
     for (const run of this.#formerSuspects) {

@@ -9,22 +9,22 @@ import { RuntimeClosedError } from "../errors/index.ts";
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
-import { encodeCommand, type MemberChange } from "../model/command.ts";
-import type { CommandLevels } from "../model/command-levels.ts";
-import type { Hold } from "../model/hold.ts";
-import type { Retention } from "../model/limits.ts";
-import { LABELS_LEVEL, levelOfAll, type Members } from "../model/members.ts";
-import { isPublished, type Published } from "../model/published.ts";
-import type { ReplicatedLog } from "../model/replicated-log.ts";
-import type { RunName } from "../model/state-keys.ts";
-import { decodeStepReports } from "../model/step-messages.ts";
+import type { Retention } from "../model/base/limits.ts";
+import { encodeCommand, type MemberChange } from "../model/commands/command.ts";
+import type { CommandLevels } from "../model/commands/command-levels.ts";
+import type { Hold } from "../model/commands/hold.ts";
+import { LABELS_LEVEL, levelOfAll, type Members } from "../model/commands/members.ts";
+import { isPublished, type Published } from "../model/commands/published.ts";
+import { decodeStepReports } from "../model/commands/step-messages.ts";
+import type { ReplicatedLog } from "../model/state/replicated-log.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import { Overlay } from "../storage/group/overlay.ts";
 import { invariant } from "../util/assert.ts";
 import type { IdSource } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
-import { loadState, StateHost, type StateListener } from "./apply/state-host.ts";
+import { ApplyLoop, loadState, type StateListener } from "./apply/apply-loop.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
 import { GroupCalls } from "./calls/calls.ts";
 import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
@@ -123,7 +123,7 @@ export class WorkflowGroup {
   /** Timing metrics. */
   readonly times: GroupTimes = new GroupTimes();
   readonly #engine: WorkflowEngine;
-  readonly #host: StateHost;
+  readonly #applyLoop: ApplyLoop;
   readonly #proposals: Proposals;
   readonly #backgroundJobs: BackgroundJobs;
   readonly #missedEnds: MissedEnds;
@@ -140,7 +140,7 @@ export class WorkflowGroup {
     const { members } = machine.members();
     // Holds until `knownToAll` is called again. A single node has no other members to consider.
     if (link !== null && members.length > 0) this.#proposals.knownToAll(levelOfAll(members));
-    const host = new StateHost({
+    const applyLoop = new ApplyLoop({
       log,
       machine,
       overlay,
@@ -150,21 +150,21 @@ export class WorkflowGroup {
       listener: this.#stateListener(),
       onFatal: options.onFatal,
     });
-    this.#host = host;
+    this.#applyLoop = applyLoop;
     const listener = this.#engineListener();
     this.#engine = this.#createEngine(listener);
     this.reader = new RunReader({
       group: log.group,
-      host,
+      applyLoop,
       runStatus: this.#engine.runStatus,
       scheduler,
-      leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
+      leaderNodeId: () => nodeIdOf(applyLoop.leaderReplicaId),
     });
-    this.#missedEnds = new MissedEnds({ host, reader: this.reader, listener });
+    this.#missedEnds = new MissedEnds({ applyLoop, reader: this.reader, listener });
     this.calls = this.#createCalls();
     this.#backgroundJobs = new BackgroundJobs({
       state: overlay,
-      machine: () => host.machine,
+      machine: () => applyLoop.machine,
       proposals: this.#proposals,
       registry: options.registry,
       retention: options.retention,
@@ -172,7 +172,7 @@ export class WorkflowGroup {
       scheduler,
       housekeeping: options.housekeeping,
       machineTimeNow: () => log.machineTimeNow(),
-      term: () => host.dispatchTerm,
+      term: () => applyLoop.dispatchTerm,
       onError: options.onFatal,
     });
     this.watchers.add(this.calls);
@@ -191,7 +191,7 @@ export class WorkflowGroup {
     const machine = new Machine({ group: log.group, state: overlay });
     await loadState(machine, log.diskState);
     const group = new WorkflowGroup(options, machine, overlay);
-    group.#opened = group.#host.open().then(() => group.#backgroundJobs.start());
+    group.#opened = group.#applyLoop.open().then(() => group.#backgroundJobs.start());
     return group;
   }
 
@@ -219,7 +219,7 @@ export class WorkflowGroup {
 
   /** Number of runs that have not ended. */
   get activeRuns(): number {
-    return this.#host.machine.activeRunCount;
+    return this.#applyLoop.machine.activeRunCount;
   }
 
   /** Number of step attempts that this node runs for other leaders, including finished ones that it still remembers. */
@@ -244,7 +244,7 @@ export class WorkflowGroup {
 
   /** Returns up to `max` active runs and what they wait for. Keys are known only for cached runs. */
   waitingRuns(max: number): WaitingRun[] {
-    const runs = [...this.#host.machine.activeRuns()].slice(0, max);
+    const runs = [...this.#applyLoop.machine.activeRuns()].slice(0, max);
     const { runStatus } = this.#engine;
     return runs.map((run) => ({
       workflowId: run.workflowId,
@@ -256,42 +256,42 @@ export class WorkflowGroup {
 
   /** Everything through this index is applied. */
   get appliedIndex(): number {
-    return this.#host.appliedIndex;
+    return this.#applyLoop.appliedIndex;
   }
 
   /** The hold of a restored cluster; null if the cluster is not held. */
   get hold(): Hold | null {
-    return this.#host.machine.hold;
+    return this.#applyLoop.machine.hold;
   }
 
   /** The environment of the cluster, if it has one. */
   get environment(): string | undefined {
-    return this.#host.machine.environment;
+    return this.#applyLoop.machine.environment;
   }
 
   /** Whether this node leads the group and has applied everything before its term. */
   get leads(): boolean {
-    return this.#host.dispatchTerm !== null;
+    return this.#applyLoop.dispatchTerm !== null;
   }
 
   /** The replica that leads, as far as this node knows; 0 when it knows none. */
   get leaderReplicaId(): number {
-    return this.#host.leaderReplicaId;
+    return this.#applyLoop.leaderReplicaId;
   }
 
   /** The nodes of the group. */
   members(): Members {
-    return this.#host.machine.members();
+    return this.#applyLoop.machine.members();
   }
 
   /** Returns the workflows that a member has published; undefined if it has published nothing. */
   published(nodeId: string): Published | undefined {
-    return this.#host.machine.published(nodeId);
+    return this.#applyLoop.machine.published(nodeId);
   }
 
   /** Definitions that active runs were started with. */
   workflowsInUse(): Iterable<WorkflowInUse> {
-    return this.#host.machine.workflowsInUse();
+    return this.#applyLoop.machine.workflowsInUse();
   }
 
   /** Returns the runs whose histories do not fit this node's code. */
@@ -312,7 +312,7 @@ export class WorkflowGroup {
 
   /** Proposes a membership change. Resolves with null if this node does not lead, or stops leading first. */
   proposeMember(command: MemberChange): Promise<MemberResult | null> {
-    const { dispatchTerm: term } = this.#host;
+    const { dispatchTerm: term } = this.#applyLoop;
     if (term === null) return Promise.resolve(null);
     return new Promise((resolve) => {
       const owner: ProposalOwner = {
@@ -390,7 +390,11 @@ export class WorkflowGroup {
   /** Stops everything: calls reject and steps in flight are aborted with `reason`. Idempotent. */
   async stop(reason: Error): Promise<void> {
     this.calls.close(reason);
-    const stopping = [this.#engine.stop(reason), this.#backgroundJobs.close(), this.#host.close()];
+    const stopping = [
+      this.#engine.stop(reason),
+      this.#backgroundJobs.close(),
+      this.#applyLoop.close(),
+    ];
     this.#proposals.close();
     await Promise.all(stopping);
   }
@@ -399,15 +403,15 @@ export class WorkflowGroup {
 
   #createEngine(listener: EngineListener): WorkflowEngine {
     const options = this.#options;
-    const host = this.#host;
+    const applyLoop = this.#applyLoop;
     return new WorkflowEngine({
       nodeId: options.nodeId,
       log: options.log,
-      state: host.overlay,
+      state: applyLoop.overlay,
       // A snapshot may replace the machine.
       runs: {
-        activeRun: (workflowId) => host.machine.activeRun(workflowId),
-        activeRuns: () => host.machine.activeRuns(),
+        activeRun: (workflowId) => applyLoop.machine.activeRun(workflowId),
+        activeRuns: () => applyLoop.machine.activeRuns(),
       },
       proposals: this.#proposals,
       registry: options.registry,
@@ -423,7 +427,7 @@ export class WorkflowGroup {
       streams: () => this.calls.streams,
       childFork: (workflowId) => this.calls.childFork(workflowId),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
-      targetRun: (target) => host.machine.targetRun(target),
+      targetRun: (target) => applyLoop.machine.targetRun(target),
       checkSettlement: (...settlement) => this.calls.queries.checkSettlement(...settlement),
       steps: this.#stepDependencies(),
       listener,
@@ -437,7 +441,7 @@ export class WorkflowGroup {
     return new GroupCalls({
       nodeId: options.nodeId,
       log: options.log,
-      host: this.#host,
+      applyLoop: this.#applyLoop,
       proposals: this.#proposals,
       reader: this.reader,
       engine: this.#engine,
@@ -460,16 +464,16 @@ export class WorkflowGroup {
   #stepDependencies(): StepDependencies | undefined {
     const { stepLink = null, ids } = this.#options;
     if (stepLink === null) return undefined;
-    const host = this.#host;
+    const applyLoop = this.#applyLoop;
     const isItself = (replicaId: number): boolean =>
-      host.term !== null && host.leaderReplicaId === replicaId;
+      applyLoop.term !== null && applyLoop.leaderReplicaId === replicaId;
     return {
       link: linkWithItself(stepLink, isItself, () => this.steps),
       bootId: ids.id16(),
-      members: () => host.machine.members(),
-      replicaId: () => host.leaderReplicaId,
-      appliedIndex: () => host.appliedIndex,
-      appliedThrough: (index) => host.appliedThrough(index),
+      members: () => applyLoop.machine.members(),
+      replicaId: () => applyLoop.leaderReplicaId,
+      appliedIndex: () => applyLoop.appliedIndex,
+      appliedThrough: (index) => applyLoop.appliedThrough(index),
     };
   }
 

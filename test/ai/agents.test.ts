@@ -380,11 +380,11 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
       replay: "always",
       nonDurableAwait: "error",
     });
-    const told: string[] = [];
-    runtime.events.on("determinismMismatch", ({ key }) => told.push(key));
+    const reported: string[] = [];
+    runtime.events.on("determinismMismatch", ({ key }) => reported.push(key));
     await runtime.runWorkflow(keeping);
     // Version 6 has no such ids.
-    expect(new Set(told)).toEqual(new Set(name === "ai 7" ? ["var:steps#0"] : []));
+    expect(new Set(reported)).toEqual(new Set(name === "ai 7" ? ["var:steps#0"] : []));
     const run = await runtime.startWorkflow(smooth);
     const stalled = await errorOf(run.waitForCompletion());
     expect(stalled.message).toContain("NonDurableAwaitError");

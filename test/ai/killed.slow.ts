@@ -11,7 +11,7 @@ import { temporaryDirectory } from "../support/directories.ts";
 const SCRIPT = fileURLToPath(new URL("./support/agent-process.mjs", import.meta.url));
 
 /** Returns the output of a process up to `place`, where it is killed; "result" is the end of the run. */
-async function life(dataDir: string, place: string): Promise<string[]> {
+async function boot(dataDir: string, place: string): Promise<string[]> {
   const child = new Child([SCRIPT, dataDir, place]);
   await child.until(() => child.lines().find((line) => line.startsWith(place)));
   await child.kill();
@@ -21,15 +21,15 @@ async function life(dataDir: string, place: string): Promise<string[]> {
 test("after SIGKILL during a model call, a tool call and a pending approval, only unfinished calls are repeated", async () => {
   const dataDir = join(temporaryDirectory(), "data");
 
-  expect(await life(dataDir, "model")).toEqual(["model 0"]);
-  const [paidAgain, search, ...others] = await life(dataDir, "search");
+  expect(await boot(dataDir, "model")).toEqual(["model 0"]);
+  const [paidAgain, search, ...others] = await boot(dataDir, "search");
   expect([paidAgain, others]).toEqual(["model 0", []]);
   expect(search).toMatch(/^search rw-/);
-  const asked = await life(dataDir, "asked");
+  const requested = await boot(dataDir, "asked");
   // The tool runs again with the same key.
-  expect(asked).toEqual([search, "model 1", expect.stringMatching(/^asked /)]);
-  expect(await life(dataDir, "result")).toEqual([
-    asked[2],
+  expect(requested).toEqual([search, "model 1", expect.stringMatching(/^asked /)]);
+  expect(await boot(dataDir, "result")).toEqual([
+    requested[2],
     expect.stringMatching(/^buy rw-/),
     "model 2",
     "result bought, 3 calls",

@@ -178,10 +178,10 @@ describe.each(SDKS)("$name", (sdk) => {
   }
 
   test("each question of a chat gets its own answer, and a reloaded page resumes the newest", async () => {
-    const [asked, answered] = [gate(), gate()];
+    const [requested, answered] = [gate(), gate()];
     const model = mock(async ({ prompt }) => {
       if (prompt.length > 2) {
-        asked.open();
+        requested.open();
         await answered.opened;
       }
       return says(`answer ${prompt.length}`);
@@ -191,7 +191,7 @@ describe.each(SDKS)("$name", (sdk) => {
     await chat.sendMessage();
     await runtime.sleep("1s");
     const second = chat.sendMessage({ text: "and?" });
-    await asked.opened;
+    await requested.opened;
     const reloaded = client(sdk, (...request) => fetch(...request).finally(answered.open));
     await Promise.all([second, reloaded.chat.resumeStream()]);
     expect(state.messages.map(textOf)).toEqual(["?", "answer 1", "and?", "answer 3"]);

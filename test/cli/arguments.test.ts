@@ -6,19 +6,19 @@ import { Readable } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ApiClient } from "../../src/cli/api-client.ts";
 import { history } from "../../src/cli/history.ts";
-import { list, queryOf } from "../../src/cli/list.ts";
+import { list, parseFilterFlags } from "../../src/cli/list.ts";
 import { limitQueue, pauseQueue } from "../../src/cli/queue.ts";
 import { run } from "../../src/cli/run.ts";
 import { createToken } from "../../src/cli/token.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 
 const url = "http://a.test";
-const asked: string[] = [];
+const requested: string[] = [];
 
 beforeEach(() => {
-  asked.length = 0;
+  requested.length = 0;
   vi.stubGlobal("fetch", ({ pathname }: URL) => {
-    asked.push(pathname);
+    requested.push(pathname);
     return Promise.resolve(new Response(null, { status: 204 }));
   });
   vi.spyOn(process.stdout, "write").mockReturnValue(true);
@@ -39,7 +39,7 @@ test.each([
   ["--since", () => list({ url, limit: "1", since: "2 fortnights" }), "2 fortnights"],
 ])("%s is refused with its name and value", async (flag, command, found) => {
   await expect(command()).rejects.toThrow(new RegExp(`${flag}\\b.*${found}`));
-  expect(asked).toEqual([]);
+  expect(requested).toEqual([]);
 });
 
 test.each([
@@ -48,14 +48,14 @@ test.each([
   ['"M\ufffdller"', "expected UTF-8, found an invalid byte at line 1, column 3"],
 ])("the input %s is refused before anything is sent", async (input, message) => {
   await expect(run("order", input, { url })).rejects.toThrow(message);
-  expect(asked).toEqual([]);
+  expect(requested).toEqual([]);
 });
 
 test("input from stdin that is not UTF-8 is refused with its position", async () => {
   const stdin = Readable.from([Buffer.from('{"name":"M\xfcller"}', "latin1")]);
   vi.spyOn(process, "stdin", "get").mockReturnValue(stdin as never);
   await expect(run("order", "-", { url })).rejects.toThrow("0xfc at line 1, column 11");
-  expect(asked).toEqual([]);
+  expect(requested).toEqual([]);
 });
 
 test("an invalid date is refused as a token's expiry", () => {
@@ -64,7 +64,7 @@ test("an invalid date is refused as a token's expiry", () => {
 
 test("a duration may have a space before its unit", () => {
   const before = Date.now();
-  const since = Number(queryOf({ since: "2 h" })["startedAfter"]);
+  const since = Number(parseFilterFlags({ since: "2 h" })["startedAfter"]);
   expect(since).toBeGreaterThanOrEqual(before - 7_200_000);
   expect(since).toBeLessThanOrEqual(Date.now() - 7_200_000);
 });
@@ -77,13 +77,13 @@ test("durations of flags may have several units and long names", async () => {
   });
   await run("order", undefined, { url, runTimeout: "1m30s", startDelay: "1 min", quiet: true });
   expect(bodies).toMatchObject([{ runTimeout: "90000ms", startDelay: "60000ms" }]);
-  const since = Number(queryOf({ since: "1h 30min" })["startedAfter"]);
+  const since = Number(parseFilterFlags({ since: "1h 30min" })["startedAfter"]);
   expect(since).toBeLessThanOrEqual(Date.now() - 5_400_000);
 });
 
 test("a queue may have any name", async () => {
   for (const name of ["~mail", "..", "a/b"]) await pauseQueue("pause", name, { url });
-  expect(asked).toEqual([
+  expect(requested).toEqual([
     "/api/v1/queues/~fm1haWw/pause",
     "/api/v1/queues/~fm1haWw",
     "/api/v1/queues/~Li4/pause",

@@ -60,15 +60,15 @@ function failing(code: string): TypeError {
 }
 
 test("the next address is tried when the first refuses the connection", async () => {
-  const asked: string[] = [];
+  const requested: string[] = [];
   vi.stubGlobal("fetch", (url: URL) => {
-    asked.push(url.host);
+    requested.push(url.host);
     if (url.host === "a.test") return Promise.reject(failing("ECONNREFUSED"));
     return Promise.resolve(Response.json({ is: "there" }));
   });
   const client = await ApiClient.open({ url: "a.test,b.test" });
   expect(await client.request("/cluster")).toEqual({ is: "there" });
-  expect(asked).toEqual(["a.test", "b.test"]);
+  expect(requested).toEqual(["a.test", "b.test"]);
 });
 
 test("when no node responds, the error names the address and the reason", async () => {
@@ -84,17 +84,17 @@ test("when no node responds, the error names the address and the reason", async 
 });
 
 test("a change whose response is lost goes to the next node with the same request id", async () => {
-  const asked: URL[] = [];
+  const requested: URL[] = [];
   vi.stubGlobal("fetch", (url: URL) => {
-    asked.push(url);
+    requested.push(url);
     if (url.host === "a.test") return Promise.reject(failing("ECONNRESET"));
     return Promise.resolve(Response.json({ started: true }));
   });
   const client = await ApiClient.open({ url: "a.test,b.test" });
   expect(await client.request("/runs", { body: {} })).toEqual({ started: true });
-  expect(asked.map(({ host }) => host)).toEqual(["a.test", "b.test"]);
-  expect(asked[0]?.search).toMatch(/^\?requestId=.{36}$/);
-  expect(asked[1]?.search).toBe(asked[0]?.search);
+  expect(requested.map(({ host }) => host)).toEqual(["a.test", "b.test"]);
+  expect(requested[0]?.search).toMatch(/^\?requestId=.{36}$/);
+  expect(requested[1]?.search).toBe(requested[0]?.search);
 });
 
 test("a change of the cluster with an unknown outcome is not sent to another node", async () => {

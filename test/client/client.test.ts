@@ -6,7 +6,7 @@ import { recordHistory } from "raftwork/testing";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { WorkflowClient } from "../../src/api/client.ts";
-import type { RunStart } from "../../src/model/command.ts";
+import type { RunStart } from "../../src/model/commands/command.ts";
 import { parseRecording } from "../../src/model/recorded-history.ts";
 import { openServed, type Served } from "../server/support/served.ts";
 import { errorOf } from "../support/promises.ts";

@@ -5,8 +5,8 @@ import { getEventListeners } from "node:events";
 import { queryObjects } from "node:v8";
 import { defineGraph, defineWorkflow, WorkflowRuntime } from "raftwork";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Health } from "../../src/server/health.ts";
-import { ServedNode } from "../../src/server/served-node.ts";
+import { ServedNode } from "../../src/server/base/served-node.ts";
+import { Health } from "../../src/server/stats/health.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
@@ -16,8 +16,8 @@ import { NODES, newCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
 /** Starts all nodes at once, in random order, and waits until each knows that all of them vote. */
-async function startAll(at: NodeCluster, dice: SeededRandom): Promise<void> {
-  const order = NODES.toSorted(() => dice.next() - 0.5);
+async function startAll(at: NodeCluster, random: SeededRandom): Promise<void> {
+  const order = NODES.toSorted(() => random.next() - 0.5);
   await at.wait(Promise.all(order.map((nodeId) => at.start(nodeId))));
   await at.until(() => NODES.every((nodeId) => at.voters(nodeId).length === NODES.length));
   await at.waitForLeader();
@@ -27,10 +27,10 @@ async function started(
   seed: number,
   options: Partial<NodeClusterOptions>,
 ): Promise<[NodeCluster, SeededRandom]> {
-  const dice = new SeededRandom(seed);
+  const random = new SeededRandom(seed);
   const cluster = newCluster({ seed, ...options });
-  await startAll(cluster, dice);
-  return [cluster, dice];
+  await startAll(cluster, random);
+  return [cluster, random];
 }
 
 const counting = defineWorkflow({ name: "counting", version: 1 }, async (ctx) => {
@@ -47,14 +47,14 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
 test.each(seeds(2))(
   "F16: nodes that start at once form one cluster, which keeps its identity and runs across full restarts (SEED=%d)",
   async (seed) => {
-    const [at, dice] = await started(seed, { workflows: [counting] });
+    const [at, random] = await started(seed, { workflows: [counting] });
     const clusterId = at.clusterId("n1");
     expect(clusterId).not.toBe("");
     for (let round = 0; round < 5; round += 1) {
       const workflowId = `run ${round}`;
       await at.wait(at.node("n2").startWorkflow(counting, undefined, { workflowId }));
       for (const nodeId of NODES) at.kill(nodeId);
-      await startAll(at, dice);
+      await startAll(at, random);
       expect(NODES.map((nodeId) => at.clusterId(nodeId))).toEqual(NODES.map(() => clusterId));
       const { runs } = await at.wait(at.node("n3").listRuns({ status: "running" }));
       expect(runs).toHaveLength(round + 1);
@@ -87,7 +87,7 @@ test.each<[string, object, string]>([
 test.each(seeds(2))(
   "F18: a restart applies nothing twice: counters, histories and lists are what was committed (SEED=%d)",
   async (seed) => {
-    const [at, dice] = await started(seed, { workflows: [counting, failing] });
+    const [at, random] = await started(seed, { workflows: [counting, failing] });
     const run = await at.wait(
       at.node("n1").startWorkflow(counting, undefined, { workflowId: "counter" }),
     );
@@ -95,9 +95,9 @@ test.each(seeds(2))(
     let signals = 0;
     let sum = 0;
     for (let round = 1; round <= 4; round += 1) {
-      const client = at.node(NODES[dice.below(3)] ?? "");
-      for (let count = 1 + dice.below(5); count > 0; count -= 1) {
-        const by = 1 + dice.below(9);
+      const client = at.node(NODES[random.below(3)] ?? "");
+      for (let count = 1 + random.below(5); count > 0; count -= 1) {
+        const by = 1 + random.below(9);
         await at.wait(client.getRun("counter").signal("add", by));
         signals += 1;
         sum += by;
@@ -105,9 +105,9 @@ test.each(seeds(2))(
       const failed = await at.wait(client.startWorkflow(failing));
       await expect(at.wait(failed.waitForCompletion())).rejects.toThrow("always");
       // Some of what is applied is saved by now, and some is not.
-      await at.advance(dice.below(150));
+      await at.advance(random.below(150));
       for (const nodeId of NODES) at.kill(nodeId);
-      await startAll(at, dice);
+      await startAll(at, random);
       await at.advance(500);
       for (const nodeId of NODES) {
         const node = at.node(nodeId);
@@ -123,7 +123,7 @@ test.each(seeds(2))(
   },
 );
 
-test("F19: repeated requests, subscriptions and waits leak nothing", async () => {
+test("repeated requests, subscriptions and waits leak nothing", async () => {
   const review = defineGraph<object, { ask: void }>({
     name: "review",
     version: 1,
@@ -175,7 +175,7 @@ test("F19: repeated requests, subscriptions and waits leak nothing", async () =>
   expect(after["listeners"]).toBe(0);
 });
 
-test("F20: a node is ready once it has all committed entries, and not while it knows no leader", async () => {
+test("a node is ready once it has all committed entries, and not while it knows no leader", async () => {
   const [at] = await started(5, { workflows: [counting] });
   // Health uses the system's clock and timers, not those of the cluster.
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });

@@ -21,11 +21,11 @@ async function endingOf(at: EachNodeCluster, nodeId: string, workflowId: string)
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  test("R12: five leaders die in turn, all runs finish, and no side effect happens more often than allowed", async () => {
+  test("five leaders die in turn, all runs finish, and no side effect happens more often than allowed", async () => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
     const at = await formCluster({ seed, onStep: outside.started, workflowsOf: () => [walk] });
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     const ids = Array.from({ length: 8 }, (_, run) => `w${run}`);
     const starts = ids.map((workflowId, run) => {
       const input = { seed: seed * 100 + run, length: 25 };
@@ -34,7 +34,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await at.wait(Promise.all(starts));
     const leaders: string[] = [];
     for (let death = 0; death < 5; death += 1) {
-      await at.advance(40 + dice.next() * 80);
+      await at.advance(40 + random.next() * 80);
       const leader = await at.waitForLeader();
       leaders.push(leader);
       outside.leaderLost();
@@ -43,7 +43,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       // Two of three elect again, every time.
       await at.waitForLeader();
       expect(at.scheduler.now() - diedAt).toBeLessThan(1000);
-      await at.advance(dice.next() * 60);
+      await at.advance(random.next() * 60);
       await at.wait(at.begin(leader));
     }
     for (const id of NODES) {
@@ -58,7 +58,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("R13: an unreachable member, dead or unresponsive, neither slows nor stops the other nodes", async () => {
+  test("an unreachable member, dead or unresponsive, neither slows nor stops the other nodes", async () => {
     const at = await formCluster({
       seed,
       workflowsOf: () => [
@@ -97,7 +97,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(at.lines.filter(({ level }) => level === "error")).toEqual([]);
   });
 
-  test("R14: a follower that lags when a run ends also finishes the run and frees its memory", async () => {
+  test("a follower that lags when a run ends also finishes the run and frees its memory", async () => {
     const seen = new Seen();
     const at = await formCluster({
       seed,
@@ -132,7 +132,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R15: a caller that waits for a run gets its outcome, however the wait races with the end of the run", async () => {
+  test("a caller that waits for a run gets its outcome, however the wait races with the end of the run", async () => {
     const at = await formCluster({
       seed,
       workflowsOf: () => [
@@ -159,7 +159,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R16: finished runs are removed from every node and from snapshots", async () => {
+  test("finished runs are removed from every node and from snapshots", async () => {
     const at = await formCluster({
       seed,
       trailingEntries: 5,
@@ -199,7 +199,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(rowsOf("n4")).toBeLessThan((few[0] ?? 0) + 40);
   });
 
-  test("R17: runs whose ids resemble each other's storage keys do not interfere", async () => {
+  test("runs whose ids resemble each other's storage keys do not interfere", async () => {
     const at = await formCluster({
       seed,
       workflowsOf: () => [
@@ -243,7 +243,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R18: any thrown or unstorable value fails its run with its own error, on every node", async () => {
+  test("any thrown or unstorable value fails its run with its own error, on every node", async () => {
     const once = { retry: { maximumAttempts: 1 } };
     const kinds = ["throws", "text", "nothing", "step", "handler", "result", "stepResult"] as const;
     const at = await formCluster({
@@ -300,7 +300,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const nodeId of NODES) expect(at.core(nodeId).group.activeRuns).toBe(0);
   });
 
-  test("R19: a checkpoint takes as long as replication to a majority, and does not wait for the next tick", async () => {
+  test("a checkpoint takes as long as replication to a majority, and does not wait for the next tick", async () => {
     const tickMs = 100;
     const at = await formCluster({
       seed,
@@ -320,7 +320,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R20: a run whose function no live node has waits visibly without blocking others, and resumes when a node that has it leads", async () => {
+  test("a run whose function no live node has waits visibly without blocking others, and resumes when a node that has it leads", async () => {
     const lacking = new Set<string>();
     const rare = (): AnyWorkflow =>
       defineWorkflow({ name: "rare", version: 1 }, async (ctx) => {

@@ -40,7 +40,7 @@ function counting(nodeId: string, seen: Seen): WorkflowDefinition<number, number
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  test("R1: the side effect of a computed variable happens once across three nodes, and not again on a restarted node", async () => {
+  test("the side effect of a computed variable happens once across three nodes, and not again on a restarted node", async () => {
     const effects: string[] = [];
     const seen = new Seen();
     const at = await formCluster({
@@ -81,7 +81,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(effects).toHaveLength(3);
   });
 
-  test("R2: the function on every node receives each value once, in the same order", async () => {
+  test("the function on every node receives each value once, in the same order", async () => {
     const seen = new Seen();
     const at = await formCluster({ seed, workflowsOf: (nodeId) => [counting(nodeId, seen)] });
     for (const nodeId of NODES) {
@@ -94,9 +94,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await allSaw(at, seen, { runs: { n1: values, n2: values, n3: values } });
   });
 
-  test("R3: a subscriber on any node receives every event of a run, however the node was stopped meanwhile", async () => {
+  test("a subscriber on any node receives every event of a run, however the node was stopped meanwhile", async () => {
     const at = await formCluster({ seed, workflowsOf: (nodeId) => [counting(nodeId, new Seen())] });
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     const run = await at.wait(
       at.node(at.follower).startWorkflow("counting", 60, { workflowId: "c" }),
     );
@@ -111,9 +111,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (let stop = 0; stop < 6; stop += 1) {
       const stopped = at.follower;
       at.pause(stopped);
-      await at.advance(dice.next() * 15);
+      await at.advance(random.next() * 15);
       at.resume(stopped);
-      await at.advance(dice.next() * 3);
+      await at.advance(random.next() * 3);
     }
     expect(await at.wait(run.waitForCompletion())).toBe(60);
     const [whole] = await historiesOf(at, at.leader ?? "", ["c"]);
@@ -124,7 +124,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R4: a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot", async () => {
+  test("a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot", async () => {
     for (const trailingEntries of [100_000, 5]) {
       const called = new Map<string, Set<string>>(NODES.map((nodeId) => [nodeId, new Set()]));
       const at = await formCluster({
@@ -155,7 +155,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R5: the leader consumes its own values as followers do: each once, none skipped, with many in flight", async () => {
+  test("the leader consumes its own values as followers do: each once, none skipped, with many in flight", async () => {
     const seen = new Seen();
     const at = await formCluster({
       seed,
@@ -187,8 +187,8 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const nodeId of NODES) expect(seen.of(nodeId, "b")).toEqual(own);
   });
 
-  test("R6: concurrent branches receive their own values, even if their names are equal", async () => {
-    const dice = new SeededRandom(seed);
+  test("concurrent branches receive their own values, even if their names are equal", async () => {
+    const random = new SeededRandom(seed);
     const seen = new Seen();
     const at = await formCluster({
       seed,
@@ -197,7 +197,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
           const mapped = await ctx.map("item", items, async (scoped, item) => {
             const mine = await scoped.replicatedVar("mine", item);
             const charged = await scoped.step("charge", async () => {
-              await pause(dice.next() * 20);
+              await pause(random.next() * 20);
               return `charge ${item}`;
             });
             await mine.set(mine.value * 10);
@@ -225,7 +225,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await allSaw(at, seen, { runs: expected });
   });
 
-  test("R7: time, random numbers and ids are the same on every node; values that differ are detected and reported", async () => {
+  test("time, random numbers and ids are the same on every node; values that differ are detected and reported", async () => {
     const seen = new Seen();
     const mismatches: string[] = [];
     const at = await formCluster({
@@ -247,9 +247,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
         }),
         defineWorkflow({ name: "unsafe", version: 1 }, async (ctx) => {
           // As a raw Math.random() would be: another value on each node.
-          const own = await ctx.replicatedVar("own", { dice: nodeId });
-          seen.note(nodeId, ctx.workflowId, own.value.dice);
-          return own.value.dice;
+          const own = await ctx.replicatedVar("own", { random: nodeId });
+          seen.note(nodeId, ctx.workflowId, own.value.random);
+          return own.value.random;
         }),
       ],
     });
@@ -270,10 +270,10 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await allSaw(at, seen, { runs: { u: [leader] } });
     const others = NODES.filter((nodeId) => nodeId !== leader);
     await at.until(() => mismatches.length === 2);
-    expect(mismatches.toSorted()).toEqual(others.map((nodeId) => `${nodeId} var:own#0.dice`));
+    expect(mismatches.toSorted()).toEqual(others.map((nodeId) => `${nodeId} var:own#0.random`));
   });
 
-  test("R8: a restarted node that registers its definitions late resumes from its state and recomputes nothing", async () => {
+  test("a restarted node that registers its definitions late resumes from its state and recomputes nothing", async () => {
     for (const trailingEntries of [100_000, 5]) {
       const effects: string[] = [];
       const seen = new Seen();
@@ -317,7 +317,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R9: a node that joins after the log was trimmed gets the whole state, executes the active runs and takes them over", async () => {
+  test("a node that joins after the log was trimmed gets the whole state, executes the active runs and takes them over", async () => {
     const effects: string[] = [];
     const seen = new Seen();
     const at = await formCluster({
@@ -436,7 +436,7 @@ describe("leader changes", () => {
   test.each(seeds(1))(
     "R11: of racing starts on all nodes one wins; of racing ends one wins, the same on every node (SEED=%d)",
     async (seed) => {
-      const dice = new SeededRandom(seed);
+      const random = new SeededRandom(seed);
       const at = await formCluster({
         seed,
         workflowsOf: () => [
@@ -461,11 +461,11 @@ describe("leader changes", () => {
           (): Promise<void> | undefined => one?.signal("end"),
           (): Promise<void> | undefined => other?.terminate(),
           (): Promise<void> | undefined => third?.cancel(),
-        ].toSorted(() => dice.next() - 0.5);
+        ].toSorted(() => random.next() - 0.5);
         const racing: Promise<unknown>[] = [];
         for (const call of calls) {
           racing.push(Promise.resolve(call()).catch(() => {}));
-          await at.advance(dice.next() * 1.5);
+          await at.advance(random.next() * 1.5);
         }
         await at.wait(Promise.all(racing));
         const statuses = await at.wait(

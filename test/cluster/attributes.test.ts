@@ -2,7 +2,7 @@
 // Method: two nodes, of which one reports that version.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
+import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 

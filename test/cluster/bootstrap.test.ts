@@ -14,19 +14,19 @@ function addressOf(nodeId: string): string {
 }
 
 /** Starts a node that discovers the others one at a time. */
-function begin(
+function start(
   at: NodeCluster,
   nodeId: string,
   others: readonly string[],
   pauseMs: () => number,
 ): void {
   const candidates = new KnownCandidates(() => {});
-  const heard: string[] = [];
+  const received: string[] = [];
   const hearNext = (): void => {
-    const next = others[heard.length];
+    const next = others[received.length];
     if (next === undefined) return;
-    heard.push(addressOf(next));
-    candidates.set([...heard]);
+    received.push(addressOf(next));
+    candidates.set([...received]);
     at.scheduler.setTimeout(hearNext, pauseMs());
   };
   at.scheduler.setTimeout(hearNext, pauseMs());
@@ -41,24 +41,24 @@ test.each(some(range(12), 4))(
   async (seed) => {
     const nodes = ["n1", "n2", "n3"];
     const at = newCluster({ nodes, seed });
-    const dice = new SeededRandom(seed);
-    at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
-    const pauseMs = (): number => dice.next() * 800;
-    for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
+    const random = new SeededRandom(seed);
+    at.network.setFaults({ lossRate: random.next() * 0.1, delayMaxMs: random.next() * 20 });
+    const pauseMs = (): number => random.next() * 800;
+    for (const id of nodes.toSorted(() => random.next() - 0.5)) {
       // Each knows itself by its discovery, too, and the others in an order of its own.
-      begin(
+      start(
         at,
         id,
-        nodes.toSorted(() => dice.next() - 0.5),
+        nodes.toSorted(() => random.next() - 0.5),
         pauseMs,
       );
-      await at.advance(dice.next() * 500);
+      await at.advance(random.next() * 500);
     }
     if (seed % 2 === 0) {
-      const victim = nodes[dice.below(3)] ?? "";
-      await at.advance(dice.next() * 1500);
+      const victim = nodes[random.below(3)] ?? "";
+      await at.advance(random.next() * 1500);
       at.kill(victim);
-      begin(at, victim, nodes, pauseMs);
+      start(at, victim, nodes, pauseMs);
     }
     await at.until(() => nodes.every((id) => at.voters(id).length === 3), 120_000);
     expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
@@ -67,10 +67,10 @@ test.each(some(range(12), 4))(
 
 slowTest("two of three expected nodes do not bootstrap until the third arrives", async () => {
   const at = newCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
-  for (const id of ["n1", "n2"]) begin(at, id, ["n1", "n2", "n3"], () => 10);
+  for (const id of ["n1", "n2"]) start(at, id, ["n1", "n2", "n3"], () => 10);
   await at.advance(60_000);
   expect([at.clusterId("n1"), at.clusterId("n2")]).toEqual(["", ""]);
-  begin(at, "n3", ["n1"], () => 10);
+  start(at, "n3", ["n1"], () => 10);
   await at.until(() => ["n1", "n2", "n3"].every((id) => at.voters(id).length === 3));
 });
 

@@ -110,20 +110,20 @@ describe("calls during leader changes", () => {
     "take effect once each, whether the leader dies or closes (SEED=%d)",
     async (seed) => {
       const { at } = await open(seed);
-      const dice = new SeededRandom(seed);
-      const caller = NODES[dice.below(3)] ?? "";
+      const random = new SeededRandom(seed);
+      const caller = NODES[random.below(3)] ?? "";
       const count = 20;
       const run = await at.wait(at.node(caller).startWorkflow(gather, count, { workflowId: "w" }));
       const signals: Promise<void>[] = [];
       for (let number = 0; number < count; number += 1) {
         signals.push(run.signal("add", number));
-        await at.advance(dice.next() * 3);
+        await at.advance(random.next() * 3);
         if (number % 7 !== 3) continue;
         const leader = at.leader;
         if (leader === null || leader === caller) continue;
-        if (dice.below(2) === 0) at.kill(leader);
+        if (random.below(2) === 0) at.kill(leader);
         else await at.stop(leader);
-        await at.advance(dice.next() * 5);
+        await at.advance(random.next() * 5);
         await at.wait(at.start(leader));
       }
       await at.wait(Promise.all(signals));

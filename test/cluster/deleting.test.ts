@@ -2,9 +2,9 @@
 // states are searched for the run's id and values.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
-import type { StateRow } from "../../src/model/state-reader.ts";
-import { backupOf } from "../../src/runtime/backup.ts";
+import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
+import type { StateRow } from "../../src/model/state/state-reader.ts";
+import { streamBackup } from "../../src/runtime/backup.ts";
 import { BackupReader } from "../../src/storage/backup-file.ts";
 import { NodeCluster } from "../support/cluster.ts";
 
@@ -63,7 +63,7 @@ test("no node and no backup has a row of a deleted run, after a snapshot and a r
   const run = await failLargeRun(cluster, "n2");
   const backup = async (): Promise<string[]> => {
     const bounds = { timeoutMs: 10_000, abortSignal: undefined };
-    const reader = new BackupReader(backupOf(cluster.core("n1"), bounds), "the backup");
+    const reader = new BackupReader(streamBackup(cluster.core("n1"), bounds), "the backup");
     return familiesIn(reader.rows(await reader.header(), null), /mira/);
   };
   expect(await cluster.wait(backup())).toContain("history");

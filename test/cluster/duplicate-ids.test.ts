@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import type { JoinAnswer } from "../../src/cluster/messages.ts";
 import { DuplicateIdCheck, handleJoin } from "../../src/cluster/request-handlers.ts";
-import type { Member } from "../../src/model/members.ts";
+import type { Member } from "../../src/model/commands/members.ts";
 
 const CEDAR: Member = {
   nodeId: "cedar",

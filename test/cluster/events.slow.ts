@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
-import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
+import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { EVENT_NAMES } from "../../src/runtime/node-events.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { testSeed } from "../support/suite.ts";
@@ -58,8 +58,10 @@ function take(nodeId: string, names: RegExp): string[] {
   );
 }
 
-function eventsOf(nodeId: string, wanted: keyof RuntimeEvents): unknown[] {
-  return seen.filter(({ on, name }) => on === nodeId && name === wanted).map(({ event }) => event);
+function eventsOf(nodeId: string, expected: keyof RuntimeEvents): unknown[] {
+  return seen
+    .filter(({ on, name }) => on === nodeId && name === expected)
+    .map(({ event }) => event);
 }
 
 function labelsAt(nodeId: string): Record<string, readonly string[]> {

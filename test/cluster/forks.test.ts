@@ -9,7 +9,7 @@ import {
   type CommandLevels,
   FIELD_LEVELS,
   FIRST_COMMAND_LEVEL,
-} from "../../src/model/command-levels.ts";
+} from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { openCluster } from "./open.ts";
 

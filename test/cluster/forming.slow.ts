@@ -11,7 +11,7 @@ function names(count: number): string[] {
 }
 
 /** Starts a node that may be killed while it opens. */
-function begin(at: NodeCluster, nodeId: string, options?: TestNodeOptions): void {
+function start(at: NodeCluster, nodeId: string, options?: TestNodeOptions): void {
   const starting = options === undefined ? at.start(nodeId) : at.start(nodeId, options);
   starting.catch((error: unknown) => {
     // Those that died on the way are started again by whoever killed them.
@@ -20,9 +20,9 @@ function begin(at: NodeCluster, nodeId: string, options?: TestNodeOptions): void
 }
 
 async function untilAllVote(at: NodeCluster, nodes: readonly string[]): Promise<void> {
-  const wanted = nodes.toSorted().join();
+  const expected = nodes.toSorted().join();
   await at.until(
-    () => nodes.every((id) => at.voters(id).toSorted().join() === wanted && knows(at, id, nodes)),
+    () => nodes.every((id) => at.voters(id).toSorted().join() === expected && knows(at, id, nodes)),
     120_000,
   );
   expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
@@ -45,10 +45,10 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
     async (seed) => {
       const nodes = names(count);
       const at = newCluster({ seed, nodes });
-      const dice = new SeededRandom(seed);
-      for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
-        begin(at, id);
-        await at.advance(dice.next() * 300);
+      const random = new SeededRandom(seed);
+      for (const id of nodes.toSorted(() => random.next() - 0.5)) {
+        start(at, id);
+        await at.advance(random.next() * 300);
       }
       await untilAllVote(at, nodes);
     },
@@ -59,16 +59,16 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
     async (seed) => {
       const nodes = names(count);
       const at = newCluster({ seed, nodes });
-      const dice = new SeededRandom(seed);
-      at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
-      for (const id of nodes) begin(at, id);
-      const kills = 2 + dice.below(10);
+      const random = new SeededRandom(seed);
+      at.network.setFaults({ lossRate: random.next() * 0.1, delayMaxMs: random.next() * 20 });
+      for (const id of nodes) start(at, id);
+      const kills = 2 + random.below(10);
       for (let kill = 0; kill < kills; kill += 1) {
-        await at.advance(dice.next() ** 2 * 400);
-        const victim = nodes[dice.below(count)] ?? "";
+        await at.advance(random.next() ** 2 * 400);
+        const victim = nodes[random.below(count)] ?? "";
         at.kill(victim);
-        await at.advance(dice.next() * 150);
-        begin(at, victim);
+        await at.advance(random.next() * 150);
+        start(at, victim);
       }
       at.network.setFaults({ lossRate: 0, delayMaxMs: 0.5 });
       await untilAllVote(at, nodes);
@@ -80,13 +80,13 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
   test.each(["n1", "n2", "n3"])("rejoins as a new replica: %s", async (victim) => {
     const nodes = names(3);
     const at = newCluster({ seed, nodes });
-    for (const id of nodes) begin(at, id);
+    for (const id of nodes) start(at, id);
     await untilAllVote(at, nodes);
     const clusterId = at.clusterId("n1");
     at.kill(victim);
     at.wipe(victim);
     await at.advance(1 + seed * 100);
-    begin(at, victim);
+    start(at, victim);
     await at.until(() => at.living.includes(victim));
     expect(at.clusterId(victim)).toBe(clusterId);
     await at.until(() => nodes.every((id) => configured(at, id).split(",").length === 3));
@@ -101,15 +101,15 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
   test("repeatedly, at any moment, rejoins, and its old replicas are removed", async () => {
     const nodes = names(3);
     const at = newCluster({ seed: seed + 70, nodes });
-    const dice = new SeededRandom(seed);
-    for (const id of nodes) begin(at, id);
+    const random = new SeededRandom(seed);
+    for (const id of nodes) start(at, id);
     await untilAllVote(at, nodes);
     for (let loss = 0; loss < 12; loss += 1) {
       at.kill("n3");
       at.wipe("n3");
       await at.advance(1);
-      begin(at, "n3");
-      await at.advance(dice.next() * 400);
+      start(at, "n3");
+      await at.advance(random.next() * 400);
     }
     await at.until(() => nodes.every((id) => configured(at, id).split(",").length === 3));
     await untilAllVote(at, nodes);
@@ -118,20 +118,20 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
   test("and that has the smallest id waits for the others instead of bootstrapping a second cluster", async () => {
     const nodes = names(3);
     const at = newCluster({ seed, nodes });
-    for (const id of nodes) begin(at, id);
+    for (const id of nodes) start(at, id);
     await untilAllVote(at, nodes);
     const clusterId = at.clusterId("n2");
     // The latest configuration is saved with the next flush.
     await at.advance(200);
     for (const id of nodes) at.kill(id);
     at.wipe("n1");
-    begin(at, "n1");
+    start(at, "n1");
     await at.advance(5000);
     expect(at.living).toEqual([]);
-    begin(at, "n2");
+    start(at, "n2");
     await at.advance(2000);
     expect(at.living).toEqual(["n2"]);
-    begin(at, "n3");
+    start(at, "n3");
     await untilAllVote(at, nodes);
     expect(at.clusterId("n1")).toBe(clusterId);
   });
@@ -141,13 +141,13 @@ test("a node that crashes between storing its identity and its group finishes th
   for (let seed = 1; seed <= 40; seed += 1) {
     const nodes = names(3);
     const at = newCluster({ seed, nodes });
-    for (const id of nodes) begin(at, id);
+    for (const id of nodes) start(at, id);
     // Around the writes of identity and group, in steps of a tenth of a write.
     const victim = nodes[seed % 3] ?? "";
     await at.advance(0.5 + (seed % 20) * 0.1);
     at.kill(victim);
     await at.advance(300);
-    begin(at, victim);
+    start(at, victim);
     await untilAllVote(at, nodes);
     await at.close();
   }
@@ -156,11 +156,11 @@ test("a node that crashes between storing its identity and its group finishes th
 test("all nodes restarted with other addresses find each other", async () => {
   const nodes = names(3);
   const at = newCluster({ seed: 5, nodes });
-  for (const id of nodes) begin(at, id);
+  for (const id of nodes) start(at, id);
   await untilAllVote(at, nodes);
   for (const id of nodes) at.kill(id);
   const addressOf = (id: string): string => `moved-${id}:9${id.slice(1)}00`;
-  for (const id of nodes) begin(at, id, { initialNodes: nodes, addressOf });
+  for (const id of nodes) start(at, id, { initialNodes: nodes, addressOf });
   await at.until(() => at.leader !== null);
   await at.until(() =>
     nodes.every((id) =>

@@ -193,17 +193,17 @@ describe.each(some([1, 2, 3], 1))("an unresponsive host (SEED=%d)", (seed) => {
     const at = await Watched.open(seed);
     const [leader] = await at.roles();
     const { term } = at.status(leader);
-    const heard = new Set<boolean | null>();
+    const received = new Set<boolean | null>();
     for (let times = 0; times < 5; times += 1) {
       for (const id of IDS) at.host(id).silent();
       for (const end = at.now + TIMEOUT_MS; at.now < end; ) {
         await at.advance(20);
-        for (const word of Object.values(at.known(leader))) heard.add(word);
+        for (const word of Object.values(at.known(leader))) received.add(word);
       }
       for (const id of IDS) at.host(id).alive();
       await at.advance(10);
     }
-    expect([...heard]).toEqual([false]);
+    expect([...received]).toEqual([false]);
     expect(IDS.flatMap((id) => at.host(id).lines)).toEqual([]);
     expect(at.status(leader)).toMatchObject({ term, role: "leader" });
   });
@@ -437,10 +437,10 @@ describe("the watch", () => {
     const at = await Watched.open(9);
     const [leader] = await at.roles();
     const scheduler = new VirtualScheduler();
-    let asked = 0;
+    let requested = 0;
     const watch = new HostWatch({
       unresponsiveForMs: () => {
-        asked += 1;
+        requested += 1;
         return Infinity;
       },
       timeoutMs: 100,
@@ -454,7 +454,7 @@ describe("the watch", () => {
     expect(scheduler.waiting).toBe(1);
     // Four checks per timeout. The watch transfers leadership without waiting for the outcome.
     await scheduler.run({ untilMs: 100 });
-    expect(asked).toBe(4);
+    expect(requested).toBe(4);
     expect(at.status(leader).leadTransferee).not.toBe(0);
     expect(scheduler.waiting).toBe(1);
     watch.stop();
@@ -462,7 +462,7 @@ describe("the watch", () => {
     expect(scheduler.waiting).toBe(0);
     watch.start();
     expect(scheduler.waiting).toBe(0);
-    expect(asked).toBe(4);
+    expect(requested).toBe(4);
     await at.until(() => !at.leads(leader));
   });
 

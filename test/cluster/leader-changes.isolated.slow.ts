@@ -74,7 +74,7 @@ test(
       // Lines that a test keeps hold the errors in them.
       logger: silentLogger,
     });
-    const dice = new SeededRandom(SEED);
+    const random = new SeededRandom(SEED);
     function delayOf(ms: number, abortSignal: AbortSignal): Promise<void> {
       return new Promise((resolve, reject) => {
         const timer = cluster.scheduler.setTimeout(resolve, ms);
@@ -98,7 +98,7 @@ test(
         cluster.node(other).startWorkflow(works, undefined, { workflowId }),
       );
       const end = run.waitForCompletion();
-      await cluster.advance(dice.next() * 60);
+      await cluster.advance(random.next() * 60);
       const calls = [leader, other].map((nodeId) =>
         cluster
           .node(nodeId)
@@ -108,7 +108,7 @@ test(
       );
       cluster.network.isolate(leader);
       await cluster.until(() => others.some((nodeId) => cluster.core(nodeId).group.leads));
-      await cluster.advance(dice.next() * 200);
+      await cluster.advance(random.next() * 200);
       cluster.network.healAll();
       expect(await cluster.wait(end)).toBe("done");
       await cluster.wait(Promise.all(calls));

@@ -200,8 +200,8 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     );
     const at = await open(seed, { workflows: [slow] });
     const leader = await at.waitForLeader();
-    const asked = await followerOf(at);
-    const run = await at.wait(at.node(asked).startWorkflow(slow));
+    const requested = await followerOf(at);
+    const run = await at.wait(at.node(requested).startWorkflow(slow));
     await at.until(() => starts.length === 1);
     await at.wait(at.node(leader).cluster.leave());
     at.forget(leader);

@@ -9,7 +9,7 @@ import {
   COMMAND_LEVELS,
   type CommandLevels,
   FIELD_LEVELS,
-} from "../../src/model/command-levels.ts";
+} from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { NODES, openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";

@@ -80,9 +80,9 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
   test("a dead node is removed; its directory is refused, and with an empty one it can rejoin", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
-    const [dead = "", asked = ""] = NODES.filter((id) => id !== leader);
+    const [dead = "", requested = ""] = NODES.filter((id) => id !== leader);
     at.kill(dead);
-    await at.wait(at.node(asked).cluster.remove(dead));
+    await at.wait(at.node(requested).cluster.remove(dead));
     await untilConfigured(at, 2);
     await expect(at.wait(at.start(dead))).rejects.toThrow(JoinRefusedError);
     at.kill(dead);
@@ -94,8 +94,8 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
   test("a live node that is removed stops and reports why", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
-    const [gone = "", asked = ""] = NODES.filter((id) => id !== leader);
-    await at.wait(at.node(asked).cluster.remove(gone));
+    const [gone = "", requested = ""] = NODES.filter((id) => id !== leader);
+    await at.wait(at.node(requested).cluster.remove(gone));
     await at.until(() => at.events.some((event) => event.startsWith(`${gone}: fatal`)));
     expect(at.events.find((event) => event.startsWith(`${gone}: fatal`))).toContain("was removed");
     at.kill(gone);
@@ -106,9 +106,9 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
   test("a leader that is removed, by itself or another node, transfers leadership and stops", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
-    const asked = seed === 1 ? leader : (NODES.find((id) => id !== leader) ?? "");
+    const requested = seed === 1 ? leader : (NODES.find((id) => id !== leader) ?? "");
     const term = at.node(leader).cluster.info().term;
-    await at.wait(at.node(asked).cluster.remove(leader));
+    await at.wait(at.node(requested).cluster.remove(leader));
     const left = `${leader}: fatal`;
     await at.until(() => at.events.some((event) => event.startsWith(left)));
     at.kill(leader);

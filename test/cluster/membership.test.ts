@@ -2,7 +2,7 @@
 // state and the core's status; the core only records its calls.
 import { describe, expect, test } from "vitest";
 import { Membership } from "../../src/cluster/membership.ts";
-import type { Member } from "../../src/model/members.ts";
+import type { Member } from "../../src/model/commands/members.ts";
 import type { ConfChange } from "../../src/raft/conf-change.ts";
 import type { RawNode } from "../../src/raft/raw-node.ts";
 import type { ProgressStatus, Status } from "../../src/raft/status.ts";
@@ -54,14 +54,14 @@ function memberOf(replicaId: number): Member {
 
 /** Returns the core calls of the leader's first check. */
 async function askedIn(situation: Situation): Promise<readonly Asked[]> {
-  const asked: Asked[] = [];
+  const requested: Asked[] = [];
   const node: Pick<RawNode, "proposeConfChange" | "transferLeader"> = {
     proposeConfChange: ({ changes }) => {
-      asked.push(changes);
+      requested.push(changes);
       return "ok";
     },
     transferLeader: (successor) => {
-      asked.push({ successor });
+      requested.push({ successor });
     },
   };
   const scheduler = new VirtualScheduler();
@@ -94,16 +94,16 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
   });
   membership.start();
   const untilMs = situation.load === undefined ? CHECK_INTERVAL_MS : 3000;
-  await scheduler.run({ untilMs, until: () => asked.length > 0 });
+  await scheduler.run({ untilMs, until: () => requested.length > 0 });
   membership.stop();
-  return asked;
+  return requested;
 }
 
 describe("a replica that the state lists as a member", () => {
   test("becomes a learner first", async () => {
     const confState = { voters: [1, 2] };
-    const asked = await askedIn({ members: [1, 2, 3], confState });
-    expect(asked).toEqual([[{ type: "addLearner", peerId: 3 }]]);
+    const requested = await askedIn({ members: [1, 2, 3], confState });
+    expect(requested).toEqual([[{ type: "addLearner", peerId: 3 }]]);
   });
 
   const JOINING: Situation = {
@@ -257,8 +257,8 @@ describe("with votersMax", () => {
     },
     { when: "a change is pending", change: { status: { pendingConfIndex: 1001 } }, demoted: [] },
   ])("the surplus voter that is demoted when $when: $demoted", async ({ change, demoted }) => {
-    const asked = demoted.map((peerId) => [{ type: "addLearner", peerId }]);
-    expect(await askedIn({ ...FIVE, ...change })).toEqual(asked);
+    const requested = demoted.map((peerId) => [{ type: "addLearner", peerId }]);
+    expect(await askedIn({ ...FIVE, ...change })).toEqual(requested);
   });
 
   test("a removed voter waits for a learner that is late in this round, unless enough voters stay", async () => {

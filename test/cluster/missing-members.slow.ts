@@ -7,20 +7,20 @@ test("each node logs once why a long-absent member is unreachable, and logs noth
   try {
     const leader = await at.waitForLeader();
     const [away = ""] = ["n1", "n2", "n3"].filter((id) => id !== leader);
-    const told = (): unknown[] =>
+    const reported = (): unknown[] =>
       at.lines.filter(({ message }) => message.includes("a member is unreachable"));
     at.kill(away);
     await at.advance(3000);
     await at.wait(at.start(away));
     await at.advance(60_000);
-    expect(told()).toEqual([]);
+    expect(reported()).toEqual([]);
     at.kill(away);
     await at.advance(60_000);
     const line = {
       level: "warn",
       fields: { answers: { [`${away}:700${away.slice(1)}`]: expect.stringMatching(/\w+ \w+/) } },
     };
-    expect(told()).toMatchObject([line, line]);
+    expect(reported()).toMatchObject([line, line]);
   } finally {
     await at.close();
   }

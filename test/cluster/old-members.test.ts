@@ -4,7 +4,11 @@
  */
 import { expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
-import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
+import {
+  COMMAND_LEVEL,
+  COMMAND_LEVELS,
+  FIELD_LEVELS,
+} from "../../src/model/commands/command-levels.ts";
 import { openCluster } from "./open.ts";
 
 const plain = defineWorkflow({ name: "plain", version: 1 }, async () => "done");

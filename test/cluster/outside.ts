@@ -66,7 +66,7 @@ export function defineWalk(
   sleep: (ms: number) => Promise<void>,
 ): WorkflowDefinition<WalkInput, unknown[]> {
   return defineWorkflow({ name: "walk", version: 1 }, async (ctx, input: WalkInput) => {
-    const dice = new SeededRandom(input.seed);
+    const random = new SeededRandom(input.seed);
     const seen: unknown[] = [];
     const total = await ctx.replicatedVar("total", 0);
     let steps = 0;
@@ -88,19 +88,21 @@ export function defineWalk(
       seen.push(value);
     };
     for (let at = 0; at < input.length; at += 1) {
-      const lastsMs = dice.below(3) === 0 ? dice.below(40) : 0;
-      switch (dice.below(5)) {
+      const lastsMs = random.below(3) === 0 ? random.below(40) : 0;
+      switch (random.below(5)) {
         case 0:
-          await ctx.sleep(dice.below(60));
+          await ctx.sleep(random.below(60));
           break;
         case 1:
           await total.update((value) => value + 1);
           break;
         case 2:
-          await step(1 + dice.below(2), lastsMs);
+          await step(1 + random.below(2), lastsMs);
           break;
         case 3:
-          seen.push((await ctx.waitForSignal<number>("tick", { timeout: dice.below(50) })) ?? null);
+          seen.push(
+            (await ctx.waitForSignal<number>("tick", { timeout: random.below(50) })) ?? null,
+          );
           break;
         default:
           await step(0, lastsMs);

@@ -52,11 +52,11 @@ async function allLed(at: NodeCluster): Promise<void> {
 /** An outsider claims to be a node. */
 async function says(
   at: NodeCluster,
-  said: { readonly nodeId: string; readonly address: string; readonly saidAt?: number },
+  output: { readonly nodeId: string; readonly address: string; readonly saidAt?: number },
 ): Promise<readonly string[]> {
-  const stranger = at.network.transport({ nodeId: said.nodeId });
+  const stranger = at.network.transport({ nodeId: output.nodeId });
   const payload = HELLO_CODEC.encode({
-    self: { saidAt: 7, ...said },
+    self: { saidAt: 7, ...output },
     incarnation: 0,
     founding: "nothing",
   });
@@ -91,15 +91,15 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
     foreign.identify(IDENTITY);
     const self = { nodeId: "n2", address: "n3:7003", saidAt: at.scheduler.wallMs() + 1000 };
     const known = [{ ...self, nodeId: "n1" }];
-    let asked = 0;
+    let requested = 0;
     foreign.handle(METHODS.hello, () => {
-      asked += 1;
+      requested += 1;
       return Promise.resolve(
         HELLO_ANSWER_CODEC.encode({ ...IDENTITY, self, known, removed: true, word: "none" }),
       );
     });
     await foreign.listen({ host: "n3", port: 7003 });
-    await at.until(() => asked >= 3);
+    await at.until(() => requested >= 3);
     await foreign.close();
     for (const id of at.living) {
       expect(addressAt(at, id, "n1")).toBe(old("n1"));
@@ -114,16 +114,16 @@ test("a member includes its cluster id whenever it advertises its address", asyn
   const clusterId = at.clusterId("n1");
   for (const id of ["n2", "n3"]) await at.stop(id);
   const listener = at.network.transport({ nodeId: "listener" });
-  const said: string[] = [];
+  const output: string[] = [];
   listener.handle(METHODS.hello, (_payload, { from }) => {
-    said.push(from.clusterId);
+    output.push(from.clusterId);
     return Promise.reject(new Error("it only listens"));
   });
   await listener.listen({ host: "n3", port: 7003 });
   await at.wait(at.start("n2"));
-  await at.until(() => said.length >= 5);
+  await at.until(() => output.length >= 5);
   await listener.close();
-  expect(new Set(said)).toEqual(new Set([clusterId]));
+  expect(new Set(output)).toEqual(new Set([clusterId]));
 });
 
 describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
@@ -330,16 +330,16 @@ describe("the address book", () => {
 
   test("evicts the least recently seen node", () => {
     const book = new AddressBook(() => 0);
-    const hear = (number: number): void => {
+    const receive = (number: number): void => {
       book.record({ nodeId: `s${number}`, address: `s${number}:1`, saidAt: 1 });
     };
-    for (let number = 1; number <= UNKNOWN_NODES_MAX; number += 1) hear(number);
-    hear(1);
-    hear(UNKNOWN_NODES_MAX + 1);
+    for (let number = 1; number <= UNKNOWN_NODES_MAX; number += 1) receive(number);
+    receive(1);
+    receive(UNKNOWN_NODES_MAX + 1);
     expect(book.addressOf("s1")).toBe("s1:1");
     expect(book.addressOf("s2")).toBeUndefined();
     book.members([place("s3", "s3:1")]);
-    for (let number = 100; number < 300; number += 1) hear(number);
+    for (let number = 100; number < 300; number += 1) receive(number);
     expect(book.advertisedAddressOf("s3")).toBe("s3:1");
     expect(book.all()).toHaveLength(UNKNOWN_NODES_MAX + 1);
   });

@@ -62,8 +62,8 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     const at = await openWithWorkflows(seed, { n2: [sums] });
     await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");
-    const asked = at.wait(at.node("n1").getRun("s").query("total"));
-    await expect(asked).rejects.toMatchObject({
+    const requested = at.wait(at.node("n1").getRun("s").query("total"));
+    await expect(requested).rejects.toMatchObject({
       code: "ERR_QUERY_FAILED",
       cause: { code: "ERR_PEER_UNREACHABLE" },
     });
@@ -78,8 +78,8 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     const at = await openWithWorkflows(seed, { n2: [sums] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     await at.wait(run.signal("add", 4));
-    const asked = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
-    expect(new Set(await at.wait(Promise.all(asked)))).toEqual(new Set([4]));
+    const requested = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
+    expect(new Set(await at.wait(Promise.all(requested)))).toEqual(new Set([4]));
   });
 
   test("without a majority a query fails", async () => {
@@ -87,7 +87,7 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     await at.wait(at.node("n1").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");
     at.kill("n3");
-    const asked = at.wait(at.node("n1").getRun("s").query("total"));
-    await expect(asked).rejects.toThrow(NoQuorumError);
+    const requested = at.wait(at.node("n1").getRun("s").query("total"));
+    await expect(requested).rejects.toThrow(NoQuorumError);
   });
 });

@@ -17,14 +17,14 @@ import type { SeededRandom } from "../../src/util/random.ts";
 import type { NodeCluster } from "../support/cluster.ts";
 
 /** Final outcome of a call: the answer, or an error code. */
-export type Told = { readonly token: string } & (
+export type Outcome = { readonly token: string } & (
   | { readonly type: "start"; readonly startedRun: number | null }
   | { readonly type: "signal" | "cancel" | "terminate" }
   | { readonly type: "error"; readonly code: string }
 );
 
 type CallType = "start" | "signal" | "cancel" | "terminate";
-type Mutation = (calls: WorkflowService, bounds: CallBounds) => Promise<Told>;
+type Mutation = (calls: WorkflowService, bounds: CallBounds) => Promise<Outcome>;
 
 const IDS = ["a", "b", "c"];
 const ALL_RUNS = {
@@ -56,8 +56,8 @@ const ABORTED = "ABORTED";
 const PASSING = ["ERR_WAIT_TIMEOUT", "ERR_RUNTIME_CLOSED", "ERR_NO_QUORUM"];
 
 /** One of some. */
-export function pick<T>(dice: SeededRandom, all: readonly T[]): T {
-  return all[dice.below(all.length)] as T;
+export function pick<T>(random: SeededRandom, all: readonly T[]): T {
+  return all[random.below(all.length)] as T;
 }
 
 /** How a run ended, for comparison. */
@@ -69,7 +69,7 @@ export function endingText({ status, outcome }: RunEnding): string {
 
 /** Callers on the nodes of one cluster. */
 export class RandomCallers {
-  readonly told: Told[] = [];
+  readonly told: Outcome[] = [];
   /** Outcomes that came too late, and reads that missed an acknowledged write. */
   readonly wrong: string[] = [];
   /** Texts of how each run ended, by target. */
@@ -77,22 +77,22 @@ export class RandomCallers {
   /** When a node's last pause ended; Infinity while it is paused. */
   readonly stillUntil = new Map<string, number>();
   readonly #at: NodeCluster;
-  readonly #dice: SeededRandom;
+  readonly #random: SeededRandom;
   readonly #newest = new Map<string, number>();
   #tokens = 0;
   #pending = 0;
   #isCalling = true;
 
-  constructor(at: NodeCluster, dice: SeededRandom) {
+  constructor(at: NodeCluster, random: SeededRandom) {
     this.#at = at;
-    this.#dice = dice;
+    this.#random = random;
   }
 
   /** Starts calling. */
   begin(): void {
     if (!this.#isCalling) return;
     this.#call();
-    this.#at.scheduler.setTimeout(() => this.begin(), this.#dice.below(30));
+    this.#at.scheduler.setTimeout(() => this.begin(), this.#random.below(30));
   }
 
   /** Makes no further calls and waits for those in flight. */
@@ -102,11 +102,11 @@ export class RandomCallers {
   }
 
   #call(): void {
-    const dice = this.#dice;
+    const random = this.#random;
     this.#tokens += 1;
     const token = `t${this.#tokens}`;
-    const workflowId = pick(dice, IDS);
-    const mutation = this.#mutation(pick(dice, CALL_TYPES), token, workflowId);
+    const workflowId = pick(random, IDS);
+    const mutation = this.#mutation(pick(random, CALL_TYPES), token, workflowId);
     void this.#run(this.#make(token, mutation));
   }
 
@@ -136,14 +136,14 @@ export class RandomCallers {
   }
 
   #start(token: string, workflowId: string): Mutation {
-    const dice = this.#dice;
+    const random = this.#random;
     const request: StartRequest = {
       workflowId,
       workflowName: "waits",
       workflowVersion: 1,
       input: encoded(token),
-      ifRunning: pick(dice, ["useExisting", "fail", "terminateExisting"]),
-      ifClosed: pick(dice, ["useExisting", "fail", "startNew", "startNewIfFailed"]),
+      ifRunning: pick(random, ["useExisting", "fail", "terminateExisting"]),
+      ifClosed: pick(random, ["useExisting", "fail", "startNew", "startNewIfFailed"]),
     };
     return async (calls, bounds) => {
       const { runNumber, started }: StartAnswer = await calls.start(request, bounds);
@@ -180,20 +180,20 @@ export class RandomCallers {
   }
 
   async #make(token: string, mutation: Mutation): Promise<void> {
-    const dice = this.#dice;
+    const random = this.#random;
     const nodeId = this.#node();
     if (nodeId === null) return;
     const controller = new AbortController();
     const { scheduler } = this.#at;
-    if (dice.below(8) === 0) {
-      scheduler.setTimeout(() => controller.abort(new Error(ABORTED)), dice.below(40));
+    if (random.below(8) === 0) {
+      scheduler.setTimeout(() => controller.abort(new Error(ABORTED)), random.below(40));
     }
-    const timeoutMs = pick(dice, [5, 200, 1000, 5000, 5000]);
+    const timeoutMs = pick(random, [5, 200, 1000, 5000, 5000]);
     const bounds = { timeoutMs, abortSignal: controller.signal };
     this.told.push(
       await this.#timed(nodeId, timeoutMs, () =>
         mutation(this.#calls(nodeId), bounds).catch(
-          (error: unknown): Told => ({ token, type: "error", code: codeOf(error) }),
+          (error: unknown): Outcome => ({ token, type: "error", code: codeOf(error) }),
         ),
       ),
     );
@@ -204,7 +204,7 @@ export class RandomCallers {
     const described = await this.#describe(target);
     if (described === NOT_FOUND) this.#saw("not described", target);
     // That one takes its time.
-    if (this.#dice.below(8) > 0) return;
+    if (this.#random.below(8) > 0) return;
     const listed = await this.#read((calls, bounds) => calls.list(ALL_RUNS, bounds));
     if (typeof listed === "string") return;
     const isThere = listed.runs.some(
@@ -247,7 +247,7 @@ export class RandomCallers {
   ): Promise<T | string> {
     const nodeId = this.#node();
     if (nodeId === null) return "ERR_RUNTIME_CLOSED";
-    const timeoutMs = 50 + this.#dice.below(3000);
+    const timeoutMs = 50 + this.#random.below(3000);
     return this.#timed(nodeId, timeoutMs, async () => {
       try {
         return await read(this.#calls(nodeId), { timeoutMs, abortSignal: undefined });
@@ -277,7 +277,7 @@ export class RandomCallers {
 
   #node(): string | null {
     const { living } = this.#at;
-    return living.length === 0 ? null : pick(this.#dice, living);
+    return living.length === 0 ? null : pick(this.#random, living);
   }
 
   #calls(nodeId: string): WorkflowService {

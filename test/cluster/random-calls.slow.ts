@@ -9,7 +9,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { NODES, openCluster } from "./open.ts";
-import { endingText, pick, RandomCallers, type Told } from "./random-callers.ts";
+import { endingText, type Outcome, pick, RandomCallers } from "./random-callers.ts";
 import { seeds } from "./seeds.ts";
 
 const ROUNDS = 6;
@@ -32,31 +32,35 @@ const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx, _token: 
 });
 
 /** Disturbs one node, and leaves it well. */
-async function disturb(at: NodeCluster, dice: SeededRandom, callers: RandomCallers): Promise<void> {
-  const someone = pick(dice, at.living);
+async function disturb(
+  at: NodeCluster,
+  random: SeededRandom,
+  callers: RandomCallers,
+): Promise<void> {
+  const someone = pick(random, at.living);
   // Most calls are on their way through the leader.
-  const nodeId = dice.below(2) === 0 ? (at.leader ?? someone) : someone;
-  switch (dice.below(4)) {
+  const nodeId = random.below(2) === 0 ? (at.leader ?? someone) : someone;
+  switch (random.below(4)) {
     case 0:
       at.kill(nodeId);
-      await at.advance(dice.below(400));
+      await at.advance(random.below(400));
       await at.wait(at.start(nodeId));
       return;
     case 1:
       await at.stop(nodeId);
-      await at.advance(dice.below(100));
+      await at.advance(random.below(100));
       await at.wait(at.start(nodeId));
       return;
     case 2:
       at.network.isolate(nodeId);
-      await at.advance(dice.below(1500));
+      await at.advance(random.below(1500));
       at.network.healAll();
       return;
     default:
-      if (dice.below(3) === 0) at.scheduler.shiftWall((dice.below(5) - 1) * 200_000);
+      if (random.below(3) === 0) at.scheduler.shiftWall((random.below(5) - 1) * 200_000);
       callers.stillUntil.set(nodeId, Infinity);
       at.pause(nodeId);
-      await at.advance(dice.below(1500));
+      await at.advance(random.below(1500));
       callers.stillUntil.set(nodeId, at.scheduler.now());
       at.resume(nodeId);
   }
@@ -81,12 +85,12 @@ async function happened(at: NodeCluster): Promise<Map<string, number[]>> {
 }
 
 /** Whether it is what happened, by the runs in which its token stands. */
-function isTrue(told: Told, runs: readonly number[]): boolean {
-  switch (told.type) {
+function isTrue(reported: Outcome, runs: readonly number[]): boolean {
+  switch (reported.type) {
     case "start":
-      return told.startedRun === null
+      return reported.startedRun === null
         ? runs.length === 0
-        : runs.length === 1 && runs[0] === told.startedRun;
+        : runs.length === 1 && runs[0] === reported.startedRun;
     case "signal":
       return runs.length === 1;
     case "cancel":
@@ -94,19 +98,19 @@ function isTrue(told: Told, runs: readonly number[]): boolean {
       // Nothing is written when it had been done, or the run had ended.
       return runs.length <= 1;
     default:
-      if (NOTHING_HAPPENED.includes(told.code)) return runs.length === 0;
-      return NOBODY_KNOWS.includes(told.code) && runs.length <= 1;
+      if (NOTHING_HAPPENED.includes(reported.code)) return runs.length === 0;
+      return NOBODY_KNOWS.includes(reported.code) && runs.length <= 1;
   }
 }
 
 /** Every node reports the same end for each run as the callers saw. */
 async function compareEndings(at: NodeCluster, { endings, wrong }: RandomCallers): Promise<void> {
   for (const [target, texts] of endings) {
-    const asked = NODES.map((nodeId) => {
+    const requested = NODES.map((nodeId) => {
       const bounds = { timeoutMs: 10_000, abortSignal: undefined };
       return at.core(nodeId).group.calls.ending(target, bounds);
     });
-    for (const ending of await at.wait(Promise.all(asked))) texts.add(endingText(ending));
+    for (const ending of await at.wait(Promise.all(requested))) texts.add(endingText(ending));
     if (texts.size > 1) wrong.push(`${JSON.stringify(target)}: ${[...texts].join(", ")}`);
   }
 }
@@ -115,18 +119,18 @@ test.each(seeds(3))(
   "callers get true outcomes while nodes fail and recover (SEED=%d)",
   { timeout: 60_000 },
   async (seed) => {
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     // A node that was down catches up by a snapshot, or by the log.
-    const options = dice.below(2) === 0 ? { trailingEntries: 8 } : {};
+    const options = random.below(2) === 0 ? { trailingEntries: 8 } : {};
     const at = await openCluster({ seed, workflows: [waits], ...options });
     await at.waitForLeader();
-    if (dice.below(2) === 0)
+    if (random.below(2) === 0)
       at.network.setFaults({ delayMinMs: 0, delayMaxMs: 20, lossRate: 0.001 });
-    const callers = new RandomCallers(at, dice);
+    const callers = new RandomCallers(at, random);
     callers.begin();
     for (let round = 0; round < ROUNDS; round += 1) {
-      await at.advance(dice.below(600));
-      await disturb(at, dice, callers);
+      await at.advance(random.below(600));
+      await disturb(at, random, callers);
     }
     await callers.end();
     at.network.setFaults({ lossRate: 0 });
@@ -134,8 +138,8 @@ test.each(seeds(3))(
     const found = await happened(at);
     await compareEndings(at, callers);
     const untrue = callers.told
-      .map((told) => ({ ...told, runs: found.get(told.token) ?? [] }))
-      .filter((told) => !isTrue(told, told.runs));
+      .map((reported) => ({ ...reported, runs: found.get(reported.token) ?? [] }))
+      .filter((reported) => !isTrue(reported, reported.runs));
     expect([...callers.wrong, ...untrue]).toEqual([]);
   },
 );

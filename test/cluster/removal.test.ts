@@ -5,7 +5,7 @@ import type { MemberGroup } from "../../src/cluster/membership.ts";
 import { encodeLeaveAnswer, type LeaveAnswer } from "../../src/cluster/messages.ts";
 import { handleLeave, removeMember } from "../../src/cluster/removal.ts";
 import { MemberNotFoundError, PeerUnreachableError } from "../../src/errors/index.ts";
-import type { Member, Members } from "../../src/model/members.ts";
+import type { Member, Members } from "../../src/model/commands/members.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 
@@ -55,9 +55,9 @@ async function remove(
 test("a removal that the next term commits succeeds, whether the leader is local or remote", async () => {
   expect(await remove("n2", { group: new Unlucky() })).toBe("removed");
   const leader = new Unlucky();
-  const isHeard = (): Promise<boolean> => Promise.resolve(true);
+  const hasQuorum = (): Promise<boolean> => Promise.resolve(true);
   const call = async (): Promise<Uint8Array> =>
-    encodeLeaveAnswer(await handleLeave("n2", { group: leader, isHeard }));
+    encodeLeaveAnswer(await handleLeave("n2", { group: leader, hasQuorum }));
   const follower: MemberGroup = {
     leads: false,
     members: () => leader.members(),

@@ -60,23 +60,23 @@ describe("a leader that dies at any moment", () => {
     "is replaced, and every run ends as it would without the failure (SEED=%d)",
     async (seed) => {
       const { at, outside } = await openWalk(seed);
-      const dice = new SeededRandom(seed);
+      const random = new SeededRandom(seed);
       await at.waitForLeader();
       const { ids, ends } = task(at, seed);
       await at.wait(ends);
       for (let kill = 0; kill < 3; kill += 1) {
-        await at.advance(dice.next() * 120);
+        await at.advance(random.next() * 120);
         const leader = await at.waitForLeader();
         const [other = ""] = at.living.filter((id) => id !== leader);
         at.node(other)
           .getRun(ids[0] ?? "")
           .signal("tick", kill)
           .catch(() => {});
-        await at.advance(dice.next() * 2);
+        await at.advance(random.next() * 2);
         outside.leaderLost();
         at.kill(leader);
         await at.waitForLeader();
-        await at.advance(dice.next() * 100);
+        await at.advance(random.next() * 100);
         await at.wait(at.start(leader));
       }
       await end(at, ids);
@@ -91,11 +91,11 @@ describe("a partitioned leader", () => {
     "starts no step more than an election timeout after it last reached a majority, and changes nothing (SEED=%d)",
     async (seed) => {
       const { at, outside } = await openWalk(seed);
-      const dice = new SeededRandom(seed);
+      const random = new SeededRandom(seed);
       const old = await at.waitForLeader();
       const { ids, ends } = task(at, seed);
       await at.wait(ends);
-      await at.advance(dice.next() * 60);
+      await at.advance(random.next() * 60);
       at.network.isolate(old);
       const cutAt = at.scheduler.now();
       // Steps that it starts during its lease are started again by others.

@@ -19,12 +19,12 @@ function follower(at: NodeCluster): string {
 }
 
 /** Whether a node's configuration has three voters, the newest replica of a node among them, and no change is in progress. */
-function isWhole(at: NodeCluster, id: string, wanted: string): boolean {
+function isWhole(at: NodeCluster, id: string, expected: string): boolean {
   const conf = at.core(id).cluster?.configuration();
   const member = at
     .core(id)
     .group.members()
-    .members.find(({ nodeId }) => nodeId === wanted);
+    .members.find(({ nodeId }) => nodeId === expected);
   const isVoter = member !== undefined && conf?.voters.includes(member.replicaId) === true;
   return isVoter && conf.voters.length === 3 && conf.votersOutgoing.length === 0;
 }
@@ -97,7 +97,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
     const at = await openWithLeader({ seed, workflows: [walk, gather], onStep: outside.started });
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     const started: string[] = [];
     const signalled: number[] = [];
     let next = 0;
@@ -108,9 +108,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (let cut = 0; cut < 5; cut += 1) {
       const leader = await at.waitForLeader();
       const calls: Promise<void>[] = [];
-      const until = at.scheduler.now() + 20 + dice.next() * 100;
+      const until = at.scheduler.now() + 20 + random.next() * 100;
       while (at.scheduler.now() < until) {
-        const node = at.node(NODES[dice.below(3)] ?? leader);
+        const node = at.node(NODES[random.below(3)] ?? leader);
         const workflowId = `w${next}`;
         const number = next;
         next += 1;
@@ -120,7 +120,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
         const gathering = node.startWorkflow(gather, 1_000_000, { workflowId: "gather" });
         const signal = gathering.then((run) => run.signal("add", number));
         calls.push(unlessCut(signal, () => signalled.push(number)));
-        await at.advance(dice.next() * 20);
+        await at.advance(random.next() * 20);
       }
       outside.leaderLost();
       for (const id of NODES) at.kill(id);
@@ -178,7 +178,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 
   test("scenario 142: a client on a follower sees no error during leader changes, and its calls keep their order", async () => {
     const at = await openWithLeader({ seed, workflows: [gather] });
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     const client = follower(at);
     const count = 60;
     const run = await at.wait(at.node(client).startWorkflow(gather, count, { workflowId: "g" }));
@@ -186,16 +186,16 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       for (let number = 0; number < count; number += 1) {
         await run.signal("add", number);
         await at.node(client).getRun("g").describe();
-        await pause(dice.next() * 30);
+        await pause(random.next() * 30);
       }
     })();
     for (let change = 0; change < 6; change += 1) {
-      await at.advance(dice.next() * 150);
+      await at.advance(random.next() * 150);
       const leader = await at.waitForLeader();
       if (leader === client) continue;
       if (change % 2 === 0) at.kill(leader);
       else await at.stop(leader);
-      await at.advance(dice.next() * 300);
+      await at.advance(random.next() * 300);
       await at.wait(at.start(leader));
     }
     await at.wait(load);

@@ -67,14 +67,14 @@ class ListClients {
   readonly list: HistoryOperation<ListInput, readonly number[]>[] = [];
   readonly errors: RaftworkError[] = [];
   readonly #at: NodeCluster;
-  readonly #dice: SeededRandom;
+  readonly #random: SeededRandom;
   #next = 1;
   #isOver = false;
   readonly #work: Promise<void>[];
 
   constructor(at: NodeCluster, seed: number) {
     this.#at = at;
-    this.#dice = new SeededRandom(seed);
+    this.#random = new SeededRandom(seed);
     this.#work = NODES.flatMap((nodeId, place) => [
       this.#append(nodeId, 2 * place),
       this.#read(nodeId, 2 * place + 1),
@@ -96,7 +96,7 @@ class ListClients {
         await run.signal("add", value);
         return [];
       });
-      await pause(this.#dice.next() * 40);
+      await pause(this.#random.next() * 40);
     }
   }
 
@@ -104,7 +104,7 @@ class ListClients {
     while (!this.#isOver) {
       const run = this.#at.node(nodeId).getRun("list");
       await this.#operation(process, { type: "read" }, () => sentTo(run));
-      await pause(this.#dice.next() * 60);
+      await pause(this.#random.next() * 60);
     }
   }
 
@@ -185,15 +185,15 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 
   test("scenario 130: a leader is cut off from both followers; its writes fail or wait, and no history diverges", async () => {
     const at = await open({ seed });
-    const dice = new SeededRandom(seed);
+    const random = new SeededRandom(seed);
     await at.wait(at.node("n1").startWorkflow(gather, 1_000_000, { workflowId: "list" }));
     const clients = new ListClients(at, seed);
     for (let cut = 0; cut < 3; cut += 1) {
-      await at.advance(100 + dice.next() * 100);
+      await at.advance(100 + random.next() * 100);
       const old = await at.waitForLeader();
       at.network.isolate(old);
       await at.until(() => at.leader !== null && at.leader !== old);
-      await at.advance(300 + dice.next() * 500);
+      await at.advance(300 + random.next() * 500);
       at.network.healAll();
       await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));
     }

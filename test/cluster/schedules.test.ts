@@ -2,7 +2,7 @@
 // Method: three nodes on virtual time, of which some publish command level 2.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
+import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { NODES, openCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";

@@ -170,8 +170,8 @@ describe.each(some([1, 2], 1))(
         const start = at.wait(at.node("n1").startWorkflow(name, "1", { version }));
         await expect(start).rejects.toThrow(WorkflowNotRegisteredError);
       }
-      const given = at.wait(at.node("n1").startWorkflow(V2, "1"));
-      await expect(given).rejects.toThrow(WorkflowNotRegisteredError);
+      const input = at.wait(at.node("n1").startWorkflow(V2, "1"));
+      await expect(input).rejects.toThrow(WorkflowNotRegisteredError);
     });
 
     test("a node that has it is used when another is dead or no longer has it", async () => {

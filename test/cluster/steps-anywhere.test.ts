@@ -42,9 +42,9 @@ describe("steps of a cluster", () => {
     });
     const ended = await steps.run({ count: 30, ms: 50 });
     expect(new Set(ended.map(({ nodeId }) => nodeId))).toEqual(new Set(NODES));
-    const begun = steps.calls.map(({ atMs, nodeId }) => ({ from: atMs, to: atMs + 50, nodeId }));
-    for (const { from, nodeId } of begun) {
-      const beside = begun.filter(
+    const started = steps.calls.map(({ atMs, nodeId }) => ({ from: atMs, to: atMs + 50, nodeId }));
+    for (const { from, nodeId } of started) {
+      const beside = started.filter(
         (one) => one.nodeId === nodeId && one.from <= from && one.to > from,
       );
       expect(beside.length).toBeLessThanOrEqual(3);
@@ -59,10 +59,10 @@ describe("steps of a cluster", () => {
     const { ended } = await steps.start({ count: 1, ms: 1, options: { runOn: { label: "gpu" } } });
     await cluster.advance(6000);
     expect(steps.calls).toEqual([]);
-    const told = cluster.lines.filter(({ message }) =>
+    const reported = cluster.lines.filter(({ message }) =>
       message.includes("for a label that no node"),
     );
-    expect(told.map(({ fields }) => fields)).toMatchObject([{ label: "gpu", steps: 1 }]);
+    expect(reported.map(({ fields }) => fields)).toMatchObject([{ label: "gpu", steps: 1 }]);
     await cluster.stop(other);
     await cluster.wait(
       cluster.start(other, { workflows: [steps.many], execution: { labels: ["gpu"] } }),
@@ -127,9 +127,9 @@ describe("steps of a cluster", () => {
         for await (const event of cluster.node(leader).getRun("w").history()) events.push(event);
       };
       await cluster.wait(read());
-      const told = events.filter(({ key }) => key === "step:one#0");
-      expect(told.map(({ type }) => type)).toEqual(["StepAttemptFailed", "Checkpoint"]);
-      for (const { time, startedAt = time } of told) {
+      const reported = events.filter(({ key }) => key === "step:one#0");
+      expect(reported.map(({ type }) => type)).toEqual(["StepAttemptFailed", "Checkpoint"]);
+      for (const { time, startedAt = time } of reported) {
         expect(time - startedAt).toBeGreaterThanOrEqual(39);
         expect(time - startedAt).toBeLessThan(45);
       }

@@ -3,7 +3,7 @@
  * messages to one node are delayed, while the others elect a new leader, which completes the step.
  */
 import { afterEach, expect, test, vi } from "vitest";
-import { decodeStepAssignments } from "../../src/model/step-messages.ts";
+import { decodeStepAssignments } from "../../src/model/commands/step-messages.ts";
 import { AssignedSteps } from "../../src/workflow/worker/assigned-steps.ts";
 import { StepsWorld } from "./steps-world.ts";
 

@@ -75,7 +75,7 @@ describe("steps older than a second", () => {
     await cluster.until(() => steps.calls.length === 8);
     await cluster.advance(1000);
     const [victim = ""] = steps.others;
-    const begun = cluster.scheduler.now();
+    const started = cluster.scheduler.now();
     cluster.kill(victim);
     cluster.kill(steps.leader);
     const done = await endOf(steps);
@@ -84,7 +84,7 @@ describe("steps older than a second", () => {
     expect(steps.calls).toHaveLength(10);
     // A node without a connection is not waited for.
     const last = Math.max(...steps.calls.map(({ atMs }) => atMs));
-    expect(last - begun).toBeLessThan(1200);
+    expect(last - started).toBeLessThan(1200);
   });
 
   test("run again when their worker is isolated while the leader dies, and are aborted there first", async () => {

@@ -8,7 +8,7 @@ import {
   COMMAND_LEVELS,
   type CommandLevels,
   FIELD_LEVELS,
-} from "../../src/model/command-levels.ts";
+} from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
 import { openCluster } from "./open.ts";

@@ -23,13 +23,13 @@ async function open(): Promise<NodeCluster> {
 
 test("the target becomes leader, whichever node gets the request", async () => {
   const at = await open();
-  for (const [asked, to] of [
+  for (const [requested, to] of [
     ["amber", "cedar"],
     ["birch", "amber"],
     ["cedar", "birch"],
     ["birch", "birch"],
   ] as const) {
-    expect(await at.wait(at.node(asked).cluster.transfer({ to }))).toBe(to);
+    expect(await at.wait(at.node(requested).cluster.transfer({ to }))).toBe(to);
     await at.until(() => at.leader === to);
   }
 });

@@ -9,7 +9,7 @@ import {
 } from "../../src/api/definition.ts";
 import { METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { InvalidArgumentError, PeerMismatchError } from "../../src/errors/index.ts";
-import { PUBLISHED_BYTES_MAX } from "../../src/model/published.ts";
+import { PUBLISHED_BYTES_MAX } from "../../src/model/commands/published.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { NODES, openWithWorkflows } from "./open.ts";
 import { seeds } from "./seeds.ts";
@@ -45,10 +45,10 @@ function leaders(at: NodeCluster, nodeId: string): string[] {
 
 function warnings(at: NodeCluster, nodeId: string): number {
   const text = "runs are blocked by a missing definition";
-  return at.lines.filter((line) => line.level === "warn" && said(line, nodeId, text)).length;
+  return at.lines.filter((line) => line.level === "warn" && output(line, nodeId, text)).length;
 }
 
-function said(
+function output(
   { fields, message }: { fields: object; message: string },
   nodeId: string,
   text: string,

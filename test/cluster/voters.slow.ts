@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { NoQuorumError } from "../../src/errors/index.ts";
-import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
+import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { quorumText } from "../../src/view/cluster.ts";
 import { NodeCluster, type NodeClusterOptions, type TestNodeOptions } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
@@ -198,8 +198,8 @@ describe.each(seeds(1, 2))("a learner is promoted at once (SEED=%d)", (seed) => 
       cluster.network.setFaults({ delayMinMs: delayMaxMs / 2, delayMaxMs });
       await cluster.advance(2000);
       for (let round = 0; round < 4; round += 1) {
-        const [to = "", asked = ""] = learners();
-        expect(await cluster.wait(cluster.node(asked).cluster.transfer({ to }))).toBe(to);
+        const [to = "", requested = ""] = learners();
+        expect(await cluster.wait(cluster.node(requested).cluster.transfer({ to }))).toBe(to);
         await untilVoters(3);
         expect(leader()).toBe(to);
       }

@@ -40,9 +40,9 @@ describe("a single node", () => {
 
   test("waits for a handler that is registered shortly after the node opens", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
-    const asked = runtime.broadcastCommand({ command: "late" });
+    const requested = runtime.broadcastCommand({ command: "late" });
     runtime.registerCommandHandler("late", () => "here");
-    expect(await asked).toEqual([{ nodeId: "test-node", result: "here" }]);
+    expect(await requested).toEqual([{ nodeId: "test-node", result: "here" }]);
   });
 
   test("a handler that exceeds the timeout is aborted", async () => {
@@ -89,7 +89,7 @@ describe("a single node", () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const keys: string[] = [];
     let isStuck = true;
-    const begun = new Promise<void>((resolve) => {
+    const started = new Promise<void>((resolve) => {
       runtime.registerCommandHandler("load", (_params, { idempotencyKey }) => {
         keys.push(idempotencyKey);
         resolve();
@@ -99,7 +99,7 @@ describe("a single node", () => {
     const lost = runtime
       .broadcastCommand({ command: "load", timeout: "1m" })
       .catch((error: unknown) => error);
-    await begun;
+    await started;
     isStuck = false;
     await runtime.restart();
     expect(await lost).toBeInstanceOf(Error);
@@ -132,7 +132,7 @@ describe("a single node", () => {
 
   test("invalid arguments are refused by name", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
-    const send = (given: object): Promise<unknown> => runtime.broadcastCommand(given as never);
+    const send = (options: object): Promise<unknown> => runtime.broadcastCommand(options as never);
     await expect(send({})).rejects.toThrow("Expected broadcastCommand.command to be");
     await expect(send({ command: "x", timeout: "2h" })).rejects.toThrow("at most 1 h");
     await expect(send({ command: "x", params: () => 1 })).rejects.toMatchObject({

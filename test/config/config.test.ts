@@ -3,7 +3,7 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
-import { serveOptionsOf } from "../../src/cli/server-options.ts";
+import { loadServeOptions } from "../../src/cli/server-options.ts";
 import { loadConfig, readConfig, type ServerConfig } from "../../src/config/index.ts";
 import { flagOf, OPTION_KINDS, variableOf } from "../../src/config/option-kinds.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
@@ -98,9 +98,9 @@ test.each([
   ],
 ])(
   "%s is read as the written text, although YAML parses it as another type",
-  async (text, wanted) => {
+  async (text, expected) => {
     await writeFile(join(directory, "raftwork.yaml"), text);
-    expect(await loadConfig({ directory, environment: {} })).toEqual(wanted);
+    expect(await loadConfig({ directory, environment: {} })).toEqual(expected);
   },
 );
 
@@ -168,7 +168,7 @@ test("every option in the table is accepted by the runtime or its server, and ha
     let message = "";
     try {
       const { server } = options as { server?: ServerConfig };
-      if (server !== undefined) await serveOptionsOf({ host: "127.0.0.1", ...server });
+      if (server !== undefined) await loadServeOptions({ host: "127.0.0.1", ...server });
       else checkOptions({ dataDir: "x", nodeId: "a", ...(options as object) }, {});
     } catch (error) {
       message = String(error);
@@ -187,7 +187,7 @@ test("certificate files may be in UTF-16, as PowerShell writes them", async () =
     );
     await writeFile(join(directory, name), `\ufeff${pem}`, "utf16le");
   }
-  const options = await serveOptionsOf({
+  const options = await loadServeOptions({
     certFile: join(directory, files.certFile),
     keyFile: join(directory, files.keyFile),
   });

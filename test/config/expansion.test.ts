@@ -77,9 +77,9 @@ test.each<[string, object]>([
     "cluster.discovery: [{ type: dns, name: $ZONE, port: $PORT, refresh: 1 min }]",
     { cluster: { discovery: [{ type: "dns", name: "west", port: 7400, refresh: "60000ms" }] } },
   ],
-])("%j is accepted without a warning", async (yaml, wanted) => {
+])("%j is accepted without a warning", async (yaml, expected) => {
   const { options, warnings } = await read(yaml, { ZONE: "west", PORT: "7400" });
-  expect({ options, warnings }).toEqual({ options: wanted, warnings: [] });
+  expect({ options, warnings }).toEqual({ options: expected, warnings: [] });
 });
 
 test.each([

@@ -9,13 +9,13 @@ import { openSync, writeSync } from "node:fs";
 import { WorkflowRuntime } from "raftwork";
 import { defineRandomProgram, signalsOf } from "../support/random-program.mjs";
 
-/** @type {import("./plan.ts").LifePlan} */
+/** @type {import("./plan.ts").BootPlan} */
 const plan = JSON.parse(process.argv[2] ?? "");
 const outside = openSync(plan.effectsPath, "a");
 let effects = 0;
 
 /** Says that something is acknowledged. @param {...unknown} words */
-function say(...words) {
+function print(...words) {
   writeSync(1, `${JSON.stringify(words)}\n`);
 }
 
@@ -27,13 +27,13 @@ function say(...words) {
  */
 function perform(idempotencyKey, attempt) {
   effects += 1;
-  const value = `${plan.life}.${effects}`;
+  const value = `${plan.boot}.${effects}`;
   writeSync(outside, `${idempotencyKey} ${attempt} ${value}\n`);
   return value;
 }
 
 const program = defineRandomProgram({
-  seen: (workflowId, key, value) => say("seen", workflowId, key, value),
+  seen: (workflowId, key, value) => print("seen", workflowId, key, value),
   perform: ({ idempotencyKey, attempt }) => perform(idempotencyKey, attempt),
 });
 
@@ -47,7 +47,8 @@ const logger = {
   warn() {},
   error(fields, text) {
     const { err } = /** @type {{ err?: Error & { code?: string } }} */ (fields);
-    if (err?.code !== STUCK) say("bad", `logged: ${text}: ${err?.stack ?? JSON.stringify(fields)}`);
+    if (err?.code !== STUCK)
+      print("bad", `logged: ${text}: ${err?.stack ?? JSON.stringify(fields)}`);
   },
   child: () => logger,
 };
@@ -59,24 +60,24 @@ const runtime = await WorkflowRuntime.open({
   retention: { runs: plan.endedRunsKept },
   ...plan.options,
 });
-runtime.events.on("fatal", ({ error }) => say("bad", `fatal: ${error.stack ?? error.message}`));
+runtime.events.on("fatal", ({ error }) => print("bad", `fatal: ${error.stack ?? error.message}`));
 runtime.events.on("runBlocked", ({ workflowId, error }) => {
   if (/** @type {{ code?: string }} */ (error).code !== STUCK) {
-    say("bad", `${workflowId} is blocked: ${error.message}`);
+    print("bad", `${workflowId} is blocked: ${error.message}`);
     return;
   }
-  retryStuck(workflowId).catch((failure) => say("bad", `retrying ${workflowId}: ${failure}`));
+  retryStuck(workflowId).catch((failure) => print("bad", `retrying ${workflowId}: ${failure}`));
 });
 
 /** Does what an operator would do. @param {string} workflowId */
 async function retryStuck(workflowId) {
   await runtime.getRun(workflowId).retry();
-  say("retried");
+  print("retried");
 }
 runtime.events.on("determinismMismatch", ({ workflowId }) =>
-  say("bad", `${workflowId} computes something else than was committed`),
+  print("bad", `${workflowId} computes something else than was committed`),
 );
-say("open");
+print("open");
 
 /** Asked by a parent that has waited too long: what the runs here are waiting for. */
 async function explain() {
@@ -85,25 +86,25 @@ async function explain() {
     const { waitingFor, historyLength, pendingOperations } = await runtime
       .getRun(workflowId)
       .describe({ consistency: "local" });
-    say("bad", "still running", workflowId, { waitingFor, historyLength, pendingOperations });
+    print("bad", "still running", workflowId, { waitingFor, historyLength, pendingOperations });
   }
-  say("bad", `${accompanied.size} runs are being waited for: ${[...accompanied].join(" ")}`);
+  print("bad", `${accompanied.size} runs are being waited for: ${[...accompanied].join(" ")}`);
   process.exit(1);
 }
 process.once("SIGTERM", () => {
-  explain().catch((error) => say("bad", String(error)));
+  explain().catch((error) => print("bad", String(error)));
 });
 /** Runs whose end is not known here yet. @type {Set<string>} */
 const accompanied = new Set();
 
-/** Signals a run as often as it waits for one, under ids that are the same in every life, and sees it end. */
+/** Signals a run as often as it waits for one, under ids that are the same in every boot, and sees it end. */
 async function accompany(/** @type {string} */ workflowId) {
   const run = runtime.getRun(workflowId);
   accompanied.add(workflowId);
   const signals = (async () => {
     for (let count = 0; count < signalsOf(workflowId); count += 1) {
       await run.signal("tick", count, { signalId: `${workflowId}-${count}` });
-      say("signalled", workflowId, count);
+      print("signalled", workflowId, count);
     }
   })();
   // A run that has its signals may end, and be forgotten, before it is known that the last of them had come.
@@ -113,14 +114,14 @@ async function accompany(/** @type {string} */ workflowId) {
   };
   const [result] = await Promise.all([run.waitForCompletion(), signals.catch(isGone)]);
   accompanied.delete(workflowId);
-  say("ended", workflowId, result);
+  print("ended", workflowId, result);
 }
 
 /** Starts runs one after the other. @param {readonly string[]} workflowIds */
 async function startAll(workflowIds) {
   for (const workflowId of workflowIds) {
     await runtime.startWorkflow(program, undefined, { workflowId });
-    say("started", workflowId);
+    print("started", workflowId);
     await accompany(workflowId);
   }
 }
@@ -132,4 +133,4 @@ for (const { workflowId, waitingFor } of runs) {
 }
 await Promise.all([...runs.map((run) => accompany(run.workflowId)), ...plan.lines.map(startAll)]);
 await runtime.close();
-say("closed");
+print("closed");

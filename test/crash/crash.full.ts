@@ -16,7 +16,7 @@ test.each([testSeed()])(
     const report = await runCrashes({ kills: KILLS, seed, directory });
     expect(report.violations).toEqual([]);
     expect(report.kills).toBe(KILLS);
-    // It was killed while it opened, and with work behind it: entries that only the log had, runs over several lives.
+    // It was killed while it opened, and with work behind it: entries that only the log had, runs over several boots.
     expect(report.killsWhileOpening).toBeGreaterThan(0);
     expect(report.killsBeforeApplied).toBeGreaterThan(KILLS / 4);
     expect(report.runs).toBeGreaterThan(KILLS / 2);

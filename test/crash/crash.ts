@@ -19,7 +19,7 @@ import { SeededRandom } from "../../src/util/random.ts";
 import { CommittedHistory, readCommitted } from "../support/committed.ts";
 import { wholeLines } from "../support/whole-lines.ts";
 import { Judge } from "./judge.ts";
-import { drawKill, drawLife, type KillMoment, type LifePlan } from "./plan.ts";
+import { type BootPlan, drawBoot, drawKill, type KillMoment } from "./plan.ts";
 
 /** What is to be done. */
 export interface CrashOptions {
@@ -54,7 +54,7 @@ export interface CrashReport {
 
 const CHILD = fileURLToPath(new URL("./child.mjs", import.meta.url));
 /** No life takes so long; one that does stands still, and is asked what it waits for. */
-const LIFE_MAX_MS = 60_000;
+const BOOT_MAX_MS = 60_000;
 const EXPLAIN_MS = 5000;
 
 /** Kills a child so often, lets a last one end all runs, and says what was wrong. Ends at the first violation. */
@@ -68,7 +68,7 @@ export async function runCrashes(options: CrashOptions): Promise<CrashReport> {
   return crashes.report();
 }
 
-/** How a life ended. */
+/** How a boot ended. */
 interface Death {
   readonly lines: readonly unknown[][];
   readonly wasKilled: boolean;
@@ -83,10 +83,10 @@ class Crashes {
   readonly #judge = new Judge(this.#history);
   readonly #effectsPath: string;
   readonly #effectsFile: number;
-  /** Lines of all lives: what a run sees again when it is brought back is nothing new. */
+  /** Lines of all boots: what a run sees again when it is brought back is nothing new. */
   readonly #said = new Set<string>();
   #effectsRead = 0;
-  #life = 0;
+  #boot = 0;
   #kills = 0;
   #killsWhileOpening = 0;
   #killsBeforeApplied = 0;
@@ -132,26 +132,26 @@ class Crashes {
     };
   }
 
-  /** One life, to its kill or to the end of all runs, and what it left behind. */
+  /** One boot, to its kill or to the end of all runs, and what it left behind. */
   async #live(kill: KillMoment | null): Promise<void> {
-    this.#life += 1;
+    this.#boot += 1;
     const { violations } = this.#judge;
     const dataDir = join(this.#options.directory, "node");
     const effectsPath = this.#effectsPath;
     const isLast = kill === null;
-    const plan = drawLife(this.#random, { life: this.#life, dataDir, effectsPath, isLast });
+    const plan = drawBoot(this.#random, { boot: this.#boot, dataDir, effectsPath, isLast });
     const death = await liveAndDie(plan, kill, this.#said);
     const { lines, wasKilled, violation } = death;
-    if (violation !== null) violations.push(`life ${this.#life}: ${violation}`);
+    if (violation !== null) violations.push(`boot ${this.#boot}: ${violation}`);
     if (wasKilled) this.#kills += 1;
     if (wasKilled && lines.length === 0) this.#killsWhileOpening += 1;
     this.#acknowledged += lines.length;
-    this.#judge.lifeActed(this.#life, this.#newEffects());
+    this.#judge.recordEffects(this.#boot, this.#newEffects());
     // A child that was killed at once has made no directory.
     const isCopied = this.#random.below(2) === 0 && existsSync(dataDir);
     const wrong = await this.#inspect(dataDir, isCopied);
-    for (const text of wrong) violations.push(`after life ${this.#life}: ${text}`);
-    this.#judge.lifeSaid(this.#life, lines);
+    for (const text of wrong) violations.push(`after boot ${this.#boot}: ${text}`);
+    this.#judge.recordOutput(this.#boot, lines);
   }
 
   /** Takes what is committed into the history; gives back what is wrong with it. */
@@ -187,7 +187,7 @@ class Crashes {
 
 /** Starts a child, kills it at its moment (null: never), and gives back what it had said. */
 async function liveAndDie(
-  plan: LifePlan,
+  plan: BootPlan,
   kill: KillMoment | null,
   known: Set<string>,
 ): Promise<Death> {
@@ -201,17 +201,17 @@ async function liveAndDie(
   const killAfter = (delayMs: number): void => {
     timers.push(setTimeout(() => child.kill("SIGKILL"), delayMs));
   };
-  const patience = setTimeout(() => {
+  const timeout = setTimeout(() => {
     standsStill = true;
     child.kill("SIGTERM");
     killAfter(EXPLAIN_MS);
-  }, LIFE_MAX_MS);
-  timers.push(patience);
+  }, BOOT_MAX_MS);
+  timers.push(timeout);
   if (kill?.afterLines === 0) killAfter(kill.delayMs);
-  const said: string[] = [];
+  const output: string[] = [];
   const before = known.size;
   createInterface({ input: child.stdout }).on("line", (line) => {
-    said.push(line);
+    output.push(line);
     if (known.has(line)) return;
     known.add(line);
     if (kill !== null && known.size - before === kill.afterLines) killAfter(kill.delayMs);
@@ -223,7 +223,7 @@ async function liveAndDie(
   await gone;
   for (const timer of timers) clearTimeout(timer);
   const wasKilled = child.signalCode === "SIGKILL";
-  const lines = said.map((line) => JSON.parse(line) as unknown[]);
+  const lines = output.map((line) => JSON.parse(line) as unknown[]);
   return { lines, wasKilled, violation: violationOf(child, { standsStill, complaints }) };
 }
 
@@ -235,7 +235,7 @@ function violationOf(
   { exitCode, signalCode }: ChildProcess,
   { standsStill, complaints }: { standsStill: boolean; complaints: string },
 ): string | null {
-  if (standsStill) return `stood still for ${LIFE_MAX_MS} ms; ${complaints}`;
+  if (standsStill) return `stood still for ${BOOT_MAX_MS} ms; ${complaints}`;
   if (signalCode === "SIGKILL" || exitCode === 0) {
     return complaints === "" ? null : `complained: ${complaints}`;
   }

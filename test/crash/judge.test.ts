@@ -27,10 +27,10 @@ function committed(): Committed {
   };
 }
 
-/** A judge of a first life with one effect, whose outcome was committed. */
-function judgeOfOneLife(history: Committed = committed()): Judge {
+/** A judge of a first boot with one effect, whose outcome was committed. */
+function judgeOfOneBoot(history: Committed = committed()): Judge {
   const judge = new Judge({ ...history, settledKeys: new Set(), failedAttempts: new Map() });
-  judge.lifeActed(1, "rw-one 1 1.1\n");
+  judge.recordEffects(1, "rw-one 1 1.1\n");
   expect(judge.violations).toEqual([]);
   return judge;
 }
@@ -40,29 +40,29 @@ describe("effects", () => {
     ["after its outcome was committed", "rw-one 3 2.1\n", "after its outcome was committed"],
     ["of an attempt that had failed", "rw-two 2 2.1\n", "was known to have failed"],
     ["of one attempt twice", "rw-new 1 2.1\nrw-new 1 2.2\n", "ran twice"],
-    ["of another life", "rw-new 1 1.7\n", "is of another life"],
+    ["of another boot", "rw-new 1 1.7\n", "is of another boot"],
   ])("an effect %s is detected", (_, lines, violation) => {
     const judge = new Judge(committed());
-    judge.lifeActed(2, lines);
+    judge.recordEffects(2, lines);
     expect(judge.violations).toEqual([expect.stringContaining(violation)]);
   });
 
   test("the next attempt of a step without an outcome is allowed", () => {
     const judge = new Judge(committed());
-    judge.lifeActed(2, "rw-two 3 2.1\nrw-new 1 2.2\n");
+    judge.recordEffects(2, "rw-two 3 2.1\nrw-new 1 2.2\n");
     expect(judge.violations).toEqual([]);
   });
 
   test("a truncated line is refused", () => {
     const judge = new Judge(committed());
-    expect(() => judge.lifeActed(2, "rw-new 1 2.1\nrw-new 2")).toThrow("ends within a line");
+    expect(() => judge.recordEffects(2, "rw-new 1 2.1\nrw-new 2")).toThrow("ends within a line");
   });
 });
 
 describe("acknowledgements", () => {
   test("acknowledgements of committed outcomes are allowed", () => {
-    const judge = judgeOfOneLife();
-    judge.lifeSaid(1, [
+    const judge = judgeOfOneBoot();
+    judge.recordOutput(1, [
       ["open"],
       ["started", RUN],
       ["signalled", RUN, 0],
@@ -86,14 +86,14 @@ describe("acknowledgements", () => {
     [["ended", RUN, ["1.1"]]],
     [["bad", "a run is blocked"]],
   ])("%j is detected", (line) => {
-    const judge = judgeOfOneLife();
-    judge.lifeSaid(1, [line]);
-    expect(judge.violations).toEqual([`life 1: not committed: ${JSON.stringify(line)}`]);
+    const judge = judgeOfOneBoot();
+    judge.recordOutput(1, [line]);
+    expect(judge.violations).toEqual([`boot 1: not committed: ${JSON.stringify(line)}`]);
   });
 
   test("a step value without a recorded side effect is detected", () => {
     const judge = new Judge(committed());
-    judge.lifeSaid(1, [["seen", RUN, "step:s0#0", "1.1"]]);
+    judge.recordOutput(1, [["seen", RUN, "step:s0#0", "1.1"]]);
     expect(judge.violations).toHaveLength(1);
   });
 });
@@ -118,7 +118,7 @@ describe("the end", () => {
 
   test("an effect without an outcome is detected", () => {
     const judge = new Judge(committed());
-    judge.lifeActed(2, "rw-new 1 2.1\n");
+    judge.recordEffects(2, "rw-new 1 2.1\n");
     judge.allEnded();
     expect(judge.violations).toEqual(["effect 2.1 under rw-new has no outcome"]);
   });

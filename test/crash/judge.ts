@@ -40,14 +40,14 @@ export class Judge {
   }
 
   /**
-   * What the steps of a life did outside, as the lines of the file; before what that life committed is taken into
+   * What the steps of a boot did outside, as the lines of the file; before what that boot committed is taken into
    * the history.
    */
-  lifeActed(life: number, text: string): void {
+  recordEffects(boot: number, text: string): void {
     const seen = new Set<string>();
     for (const { key, attempt, value } of parseEffects(text)) {
-      const what = `life ${life}: attempt ${attempt} under ${key}`;
-      if (!value.startsWith(`${life}.`)) this.violations.push(`${what} is of another life`);
+      const what = `boot ${boot}: attempt ${attempt} under ${key}`;
+      if (!value.startsWith(`${boot}.`)) this.violations.push(`${what} is of another boot`);
       if (this.#history.settledKeys.has(key)) {
         this.violations.push(`${what} after its outcome was committed`);
       }
@@ -60,12 +60,12 @@ export class Judge {
     }
   }
 
-  /** What a life said, after what it committed was taken into the history. */
-  lifeSaid(life: number, lines: readonly unknown[][]): void {
+  /** What a boot said, after what it committed was taken into the history. */
+  recordOutput(boot: number, lines: readonly unknown[][]): void {
     for (const [word, ...rest] of lines) {
       const isTrue = OF_PROCESSES.has(String(word)) || this.#isCommitted(word, rest);
       if (!isTrue) {
-        this.violations.push(`life ${life}: not committed: ${JSON.stringify([word, ...rest])}`);
+        this.violations.push(`boot ${boot}: not committed: ${JSON.stringify([word, ...rest])}`);
       }
     }
   }

@@ -36,14 +36,14 @@ function summary(report: CrashReport): string {
 }
 
 console.log(`crash test: ${kills} kills, seed ${seed}`);
-let told = 0;
+let reported = 0;
 const report = await runCrashes({
   kills,
   seed,
   directory,
   onDeath: (soFar) => {
-    if (soFar.kills < told + PROGRESS_KILLS) return;
-    told = soFar.kills;
+    if (soFar.kills < reported + PROGRESS_KILLS) return;
+    reported = soFar.kills;
     console.log(summary(soFar));
   },
 });

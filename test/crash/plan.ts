@@ -2,9 +2,9 @@
 import type { SeededRandom } from "../../src/util/random.ts";
 
 /** One life of the child process. */
-export interface LifePlan {
+export interface BootPlan {
   /** From 1. */
-  readonly life: number;
+  readonly boot: number;
   readonly dataDir: string;
   /** The file that steps append to. */
   readonly effectsPath: string;
@@ -30,7 +30,7 @@ export interface KillMoment {
   readonly delayMs: number;
 }
 
-/** Runs that a life may start at most, all lines together. */
+/** Runs that a boot may start at most, all lines together. */
 const LINES_MAX = 4;
 const RUNS_A_LINE = 3;
 const OPERATIONS_MAX = 14;
@@ -39,16 +39,16 @@ const ENDED_RUNS_KEPT = 30;
 const OPENING_MS = 450;
 
 /** The life's plan. `isLast`: nothing new is started. */
-export function drawLife(
+export function drawBoot(
   random: SeededRandom,
-  life: Pick<LifePlan, "life" | "dataDir" | "effectsPath"> & { isLast: boolean },
-): LifePlan {
-  const { isLast, ...plan } = life;
+  boot: Pick<BootPlan, "boot" | "dataDir" | "effectsPath"> & { isLast: boolean },
+): BootPlan {
+  const { isLast, ...plan } = boot;
   const lines = isLast ? 0 : random.below(LINES_MAX + 1);
   let runs = 0;
   const idOf = (): string => {
     runs += 1;
-    return `r${life.life}-${runs}-${random.below(2 ** 31)}-${1 + random.below(OPERATIONS_MAX)}`;
+    return `r${boot.boot}-${runs}-${random.below(2 ** 31)}-${1 + random.below(OPERATIONS_MAX)}`;
   };
   return {
     ...plan,
@@ -58,12 +58,12 @@ export function drawLife(
       replay: random.below(4) === 0 ? "always" : "onEviction",
       idleEviction: random.below(3) === 0 ? 5 : 60_000,
       maxResidentRuns: random.below(3) === 0 ? 2 : 10_000,
-      raftHost: life.life % 2 === 1 ? "thread" : "inline",
+      raftHost: boot.boot % 2 === 1 ? "thread" : "inline",
     },
   };
 }
 
-/** When this life ends. */
+/** When this boot ends. */
 export function drawKill(random: SeededRandom): KillMoment {
   // One in five dies while it opens, or soon after.
   if (random.below(5) === 0) return { afterLines: 0, delayMs: random.below(OPENING_MS) };

@@ -319,7 +319,7 @@ const newestDigests = [await newestDigest(first)];
 await first.runtime.close();
 const allDigests = [];
 let runs = 0;
-for (let life = 0; life < 2; life += 1) {
+for (let boot = 0; boot < 2; boot += 1) {
   // With the retention that is the default: what is there now stays.
   const again = await open({});
   newestDigests.push(await newestDigest(again));

@@ -55,13 +55,13 @@ function lineOf(sample: Sample): string {
   ].join(", ");
 }
 
-function say(text: string): void {
+function print(text: string): void {
   if (!values.json) console.log(text);
 }
 
 const directory = mkdtempSync(join(tmpdir(), "raftwork-endurance-"));
 try {
-  say(`endurance: ${minutes} minutes, one node; LevelDB compacts the directory by itself`);
+  print(`endurance: ${minutes} minutes, one node; LevelDB compacts the directory by itself`);
   const { end, violations } = await runEndurance({
     dataDir: join(directory, "node"),
     durationMs: minutes * 60_000,
@@ -74,12 +74,14 @@ try {
     },
   });
   if (values.json) console.log(JSON.stringify({ end, violations }));
-  say(`${end?.runs ?? 0} runs were there at the end, and the same after the node was opened again`);
-  say(`${mib(end?.compactedBytes ?? 0)} in the directory, once LevelDB had compacted all of it`);
+  print(
+    `${end?.runs ?? 0} runs were there at the end, and the same after the node was opened again`,
+  );
+  print(`${mib(end?.compactedBytes ?? 0)} in the directory, once LevelDB had compacted all of it`);
   if (violations.length > 0) {
     console.error(`violations:\n  ${violations.join("\n  ")}`);
     process.exitCode = 1;
-  } else say("nothing has grown");
+  } else print("nothing has grown");
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }

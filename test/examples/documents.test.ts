@@ -26,7 +26,11 @@ type AnyRuntime = raftwork.WorkflowRuntime | testing.TestRuntime;
 
 const guide = readdirSync(join(root, "docs/guide"), { recursive: true, encoding: "utf8" });
 const pages = guide.filter((name) => name.endsWith(".md")).sort();
-const programs = ["README.md", "docs/SKILL.md", ...pages.map((name) => `docs/guide/${name}`)].flatMap(programsOf);
+const programs = [
+  "README.md",
+  "docs/SKILL.md",
+  ...pages.map((name) => `docs/guide/${name}`),
+].flatMap(programsOf);
 /** Folders with the public calls. */
 const sources = [
   "src/ai",
@@ -43,7 +47,7 @@ const sources = [
 const examples = sources.flatMap(examplesOf);
 const AsyncFunction = (async () => {}).constructor as new (
   ...code: string[]
-) => (...given: unknown[]) => Promise<unknown>;
+) => (...args: unknown[]) => Promise<unknown>;
 const directory = suiteDirectory();
 
 /** Returns the compiler's diagnostics, each with its line in the document. */
@@ -73,12 +77,12 @@ async function problems(all: readonly Program[]): Promise<string[]> {
     ...all.map(({ code }, at) => writeFile(join(place, `${at}.ts`), code)),
   ]);
   const compiler = join(root, "node_modules/typescript-native/bin/tsc");
-  const told = await new Promise<string>((resolve) => {
+  const reported = await new Promise<string>((resolve) => {
     execFile(process.execPath, [compiler, "-p", place, "--pretty", "false"], (_error, stdout) => {
       resolve(stdout);
     });
   });
-  return told
+  return reported
     .split("\n")
     .filter((line) => line !== "")
     .map((line) =>
@@ -161,8 +165,8 @@ function opener(
     opened.push(runtime);
     const register = runtime.registerWorkflow.bind(runtime);
     return Object.assign(runtime, {
-      registerWorkflow: (...given: [string, number, () => Promise<void>]) => {
-        const [name, version, fn] = given;
+      registerWorkflow: (...args: [string, number, () => Promise<void>]) => {
+        const [name, version, fn] = args;
         if (typeof name !== "string") return register(name);
         return register(raftwork.defineWorkflow({ name, version }, fn));
       },

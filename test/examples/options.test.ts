@@ -17,8 +17,8 @@ test("the tables of docs/guide/options.md match the source (UPDATE=1 writes them
   const text = readFileSync(page, "utf8");
   const made = text.replace(
     TABLE,
-    (_match, begin: string, path: string, name: string, _table, end: string) =>
-      `${begin}${optionsTable(optionRows(path, name))}\n${end}`,
+    (_match, start: string, path: string, name: string, _table, end: string) =>
+      `${start}${optionsTable(optionRows(path, name))}\n${end}`,
   );
   if (process.env["UPDATE"] === "1") writeFileSync(page, made);
   else expect(text).toBe(made);
@@ -41,8 +41,8 @@ test("passing a default is the same as omitting the option", () => {
     // These need a cluster, or keys.
     if (["listen", "cluster", "encryption"].includes(group)) continue;
     const value = valueOf(defaultValue);
-    const given = option === undefined ? { [group]: value } : { [group]: { [option]: value } };
-    expect(checked(given), name).toEqual(checked({}));
+    const input = option === undefined ? { [group]: value } : { [group]: { [option]: value } };
+    expect(checked(input), name).toEqual(checked({}));
   }
 });
 

@@ -5,7 +5,7 @@
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { newToken } from "../../src/server/tokens.ts";
+import { newToken } from "../../src/server/access/tokens.ts";
 import { openAll } from "../server/support/open-all.ts";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";

@@ -89,9 +89,9 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
       const patient = await runtime.startWorkflow(bystander, undefined, { workflowId: "patient" });
       let count = 0;
       const inputs = fc.array(oddContextCall, { minLength: 1, maxLength: 3 });
-      const property = fc.asyncProperty(inputs, async (given) => {
+      const property = fc.asyncProperty(inputs, async (input) => {
         count += 1;
-        [calls, thrown] = [given, undefined];
+        [calls, thrown] = [input, undefined];
         const workflowId = `inside-${count}`;
         const run = await runtime.startWorkflow(inside, undefined, { workflowId });
         await expectTyped(() => run.waitForCompletion({ timeout: "10m" }));
@@ -117,8 +117,8 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
         // With a key that is none, so that none really leaves.
         fc.tuple(
           fc.constant("leave" as const),
-          oddOptions(fit).map((given) =>
-            typeof given === "object" && given !== null ? { ...given, odd: 1 } : 1,
+          oddOptions(fit).map((input) =>
+            typeof input === "object" && input !== null ? { ...input, odd: 1 } : 1,
           ),
           fc.constant(undefined),
         ),
@@ -131,7 +131,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
           count += 1;
           const admin = cluster.node(nodeId).cluster as unknown as Record<
             typeof call,
-            (...given: readonly unknown[]) => Promise<void>
+            (...args: readonly unknown[]) => Promise<void>
           >;
           await expectTyped(() => cluster.wait(admin[call](...args)));
           expect(cluster.living).toEqual(nodes);

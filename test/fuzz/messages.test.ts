@@ -7,7 +7,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { encodeGroupCall, METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { PREPARE_CODEC } from "../../src/cluster/remote-definitions.ts";
 import { MalformedBytesError, RaftworkError } from "../../src/errors/index.ts";
-import { type Command, encodeCommand } from "../../src/model/command.ts";
+import { type Command, encodeCommand } from "../../src/model/commands/command.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { command } from "../model/support/commands.ts";
@@ -133,7 +133,7 @@ describe.each(fuzzSeeds())("calls between nodes (SEED=%d)", (seed) => {
       });
       const stranger = strangerIn(cluster);
       const answered = new Set<string | null>();
-      let asked = 0;
+      let requested = 0;
       // However few inputs there is time for, each method is asked something that is right.
       for (const [method, valid] of RIGHT) {
         for (const payload of fc.sample(valid, { seed, numRuns: 10 })) {
@@ -145,8 +145,8 @@ describe.each(fuzzSeeds())("calls between nodes (SEED=%d)", (seed) => {
         async (all) => {
           const answers = await Promise.all(all.map((one) => ask(cluster, stranger, one)));
           for (const method of answers) answered.add(method);
-          asked += 1;
-          if (asked % 25 === 0) await expectAlive(cluster, `alive-${asked}`);
+          requested += 1;
+          if (requested % 25 === 0) await expectAlive(cluster, `alive-${requested}`);
         },
       );
       await fc.assert(property, fuzzing(seed, INPUTS, 4));

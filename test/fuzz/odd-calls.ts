@@ -37,7 +37,7 @@ function made(
 ): fc.Arbitrary<OddCall> {
   return fc
     .tuple(...args)
-    .map((given) => ({ name, args: given, run: (place: Place) => run(place, given) }));
+    .map((input) => ({ name, args: input, run: (place: Place) => run(place, input) }));
 }
 
 const id = fc.constantFrom("a", "b", "注文");
@@ -74,7 +74,7 @@ const filter = oddOptions({
 
 /** A call of a handle, on the run that waits. */
 function ofRun(name: string, ...args: fc.Arbitrary<unknown>[]): fc.Arbitrary<OddCall> {
-  return made(`run.${name}`, args, ({ target }, given) => loose(target)[name]?.(...given));
+  return made(`run.${name}`, args, ({ target }, input) => loose(target)[name]?.(...input));
 }
 
 /** Reads a history or a stream to its end, but does not follow a run that goes on. */
@@ -160,10 +160,10 @@ export const oddCall: fc.Arbitrary<OddCall> = fc.oneof(
       timeout: duration,
       followContinueAsNew: fc.boolean(),
       abortSignal: fc.constant(undefined),
-    }).map((given) =>
-      typeof given === "object" && given !== null && !("timeout" in given)
-        ? { ...given, timeout: 5 }
-        : (given ?? { timeout: 5 }),
+    }).map((input) =>
+      typeof input === "object" && input !== null && !("timeout" in input)
+        ? { ...input, timeout: 5 }
+        : (input ?? { timeout: 5 }),
     ),
   ),
   ofRun("signal", fc.oneof(odd, id), odd, oddOptions({ signalId: id })),

@@ -18,10 +18,10 @@ function made(
   args: readonly fc.Arbitrary<unknown>[],
   run: (ctx: Loose, args: readonly unknown[]) => unknown,
 ): fc.Arbitrary<OddContextCall> {
-  return fc.tuple(...args).map((given) => ({
+  return fc.tuple(...args).map((input) => ({
     name,
-    args: given,
-    run: (ctx: WorkflowContext) => run(ctx as unknown as Loose, given),
+    args: input,
+    run: (ctx: WorkflowContext) => run(ctx as unknown as Loose, input),
   }));
 }
 

@@ -20,9 +20,9 @@ const address = fc.constantFrom<unknown>("a:1", "127.0.0.1:7400", "[::1]:80");
 /** As a list, and one with holes in it. */
 function list(item: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
   const items = fc.array(item, { maxLength: 3 });
-  const holes = fc.tuple(items, fc.nat({ max: 3 })).map(([given, at]) => {
+  const holes = fc.tuple(items, fc.nat({ max: 3 })).map(([input, at]) => {
     const sparse: unknown[] = [];
-    given.forEach((one, index) => {
+    input.forEach((one, index) => {
       sparse[index + at] = one;
     });
     return sparse;
@@ -77,14 +77,14 @@ const KNOWN: Readonly<Record<keyof RuntimeOptions, fc.Arbitrary<unknown>>> = {
 /** Words of a field's name in a message: the option, or one of its parts. */
 const FIELD = /\b(WorkflowRuntime\.open|listen|cluster|retention|tls)\b/;
 
-function check(given: unknown): ReturnType<typeof checkOptions> {
-  return checkOptions(given as RuntimeOptions, {});
+function check(input: unknown): ReturnType<typeof checkOptions> {
+  return checkOptions(input as RuntimeOptions, {});
 }
 
 /** What checkOptions makes of it, or null when it was refused as it must be. */
-function checked(given: unknown): ReturnType<typeof checkOptions> | null {
+function checked(input: unknown): ReturnType<typeof checkOptions> | null {
   try {
-    return check(given);
+    return check(input);
   } catch (error) {
     expect(error).toBeInstanceOf(InvalidArgumentError);
     const { message } = error as InvalidArgumentError;
@@ -98,8 +98,8 @@ describe.each(fuzzSeeds())("options (SEED=%d)", (seed) => {
   test(
     "any options are accepted, or refused with the name of the invalid field",
     () => {
-      const property = fc.property(oddOptions(KNOWN), (given) => {
-        const options = checked(given);
+      const property = fc.property(oddOptions(KNOWN), (input) => {
+        const options = checked(input);
         expectNoPollution();
         if (options !== null) expectFit(options);
       });

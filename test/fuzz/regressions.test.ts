@@ -7,7 +7,7 @@ import {
   StorageCorruptedError,
 } from "../../src/errors/index.ts";
 import { defineGraph } from "../../src/graph/define-graph.ts";
-import { RETENTION } from "../../src/model/limits.ts";
+import { RETENTION } from "../../src/model/base/limits.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { checkExecution, checkOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";

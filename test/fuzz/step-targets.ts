@@ -1,7 +1,7 @@
 /** Fuzz targets for messages between nodes about single runs: remote steps and queries. */
 import * as fc from "fast-check";
 import { raftwork } from "../../src/gen/raftwork.js";
-import * as steps from "../../src/model/step-messages.ts";
+import * as steps from "../../src/model/commands/step-messages.ts";
 import { decodeQuery } from "../../src/workflow/calls/query-calls.ts";
 import { anyNumber, anyText, bytes16, failure } from "../model/support/commands.ts";
 import { type Target, target } from "./targets.ts";

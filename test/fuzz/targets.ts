@@ -4,13 +4,13 @@ import * as fc from "fast-check";
 import * as messages from "../../src/cluster/messages.ts";
 import * as prepare from "../../src/cluster/remote-definitions.ts";
 import { MalformedBytesError } from "../../src/errors/index.ts";
-import { batchMachineTime, decodeBatch, encodeBatch } from "../../src/model/batch.ts";
-import { decodeCommand, encodeCommand } from "../../src/model/command.ts";
+import { decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";
+import { MEMBERS_CODEC } from "../../src/model/commands/members.ts";
+import { PUBLISHED_CODEC } from "../../src/model/commands/published.ts";
 import { errorOf } from "../../src/model/failure.ts";
-import { MEMBERS_CODEC } from "../../src/model/members.ts";
-import { PUBLISHED_CODEC } from "../../src/model/published.ts";
 import * as records from "../../src/model/run-record.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
+import { batchMachineTime, decodeBatch, encodeBatch } from "../../src/model/wire/batch.ts";
 import { ENTRY_TYPES } from "../../src/raft/types.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
 import {
@@ -92,27 +92,27 @@ const encodedCommand = command.map(encodeCommand);
 export const MODEL_TARGETS: readonly Target[] = [
   target("batch", fc.tuple(anyNumber, fc.array(encodedCommand, { maxLength: 4 })), {
     encode: ([machineTime, commands]) => encodeBatch(machineTime, commands),
-    decode: (given) => [decodeBatch(given), batchMachineTime(given)],
+    decode: (input) => [decodeBatch(input), batchMachineTime(input)],
   }),
   {
     name: "command",
     valid: encodedCommand,
-    decode: (given) => decodeCommand(given, PLACE),
+    decode: (input) => decodeCommand(input, PLACE),
   },
   {
     name: "error of a command",
     valid: command
       .filter((one) => one.type === "RunFail" || one.type === "StepAttemptFailed")
       .map(encodeCommand),
-    decode: (given) => {
-      const found = decodeCommand(given, PLACE);
+    decode: (input) => {
+      const found = decodeCommand(input, PLACE);
       return "failure" in found ? errorOf(found.failure) : null;
     },
   },
   target("history record", fc.tuple(anyNumber, encodedCommand, anyNumber), {
     encode: ([machineTime, one, historyBytes]) =>
       records.encodeHistoryRecord({ machineTime, command: one, historyBytes }),
-    decode: (given) => records.decodeRunEvent(0, given, PLACE),
+    decode: (input) => records.decodeRunEvent(0, input, PLACE),
   }),
   target("packed history", fc.array(fc.tuple(anyNumber, encodedCommand), { minLength: 1 }), {
     encode: (events) =>
@@ -121,7 +121,7 @@ export const MODEL_TARGETS: readonly Target[] = [
           records.encodeHistoryRecord({ machineTime, command: one, historyBytes: 1 }),
         ),
       ),
-    decode: (given) => records.decodeRunEvents(1000, given, PLACE),
+    decode: (input) => records.decodeRunEvents(1000, input, PLACE),
   }),
   target(
     "run record",
@@ -135,7 +135,7 @@ export const MODEL_TARGETS: readonly Target[] = [
       endSeq: anyNumber,
       historyBytes: anyNumber,
       cancelRequested: fc.boolean(),
-      parkedThrough: fc.option(anyNumber),
+      suspendedThrough: fc.option(anyNumber),
       retentionMs: fc.option(anyNumber),
       firstSeq: anyNumber,
       isPacked: fc.boolean(),
@@ -193,7 +193,7 @@ const journalPart: fc.Arbitrary<JournalPart> = fc
   .record({
     group: anyNumber,
     hardState,
-    toldIndex: anyNumber,
+    notifiedIndex: anyNumber,
     origin: fc.option(place),
     // So low that the last one has a number, too.
     first: fc.nat({ max: 2 ** 31 - 1 }),
@@ -214,7 +214,7 @@ export const journalAppend: fc.Arbitrary<JournalAppend> = fc.record({
     fc.record({
       identity,
       groups: fc.array(
-        fc.record({ group: anyNumber, hardState, toldIndex: anyNumber, last: place }),
+        fc.record({ group: anyNumber, hardState, notifiedIndex: anyNumber, last: place }),
         { maxLength: 3 },
       ),
     }),
@@ -245,8 +245,8 @@ function frameAround(head: Uint8Array): Uint8Array {
 }
 
 /** The frame that the bytes begin with. That there is none is no error of the journal's: here it is one of the bytes. */
-function foundFrame(given: Uint8Array): FoundAppend {
-  const found = readFrame(given, { file: FILE, at: 0 });
+function foundFrame(input: Uint8Array): FoundAppend {
+  const found = readFrame(input, { file: FILE, at: 0 });
   if (found !== null) return found;
   throw new MalformedBytesError({ field: "frame", expected: "a whole one", found: "none" });
 }
@@ -255,9 +255,9 @@ function foundFrame(given: Uint8Array): FoundAppend {
 export const STORAGE_TARGETS: readonly Target[] = [
   target("frame of the journal", journalAppend, {
     encode: (append) => frameOf(append, FILE),
-    decode: (given) => {
-      hasLaterFrame(given, { file: FILE, at: 0, number: 0 });
-      return foundFrame(given);
+    decode: (input) => {
+      hasLaterFrame(input, { file: FILE, at: 0, number: 0 });
+      return foundFrame(input);
     },
   }),
   target("record of the journal behind a right checksum", journalAppend, {
@@ -279,7 +279,7 @@ export const STORAGE_TARGETS: readonly Target[] = [
     }),
     {
       encode: stored.encodeGroupRecord,
-      decode: (given) => stored.decodeGroupRecord(given, PLACE.group),
+      decode: (input) => stored.decodeGroupRecord(input, PLACE.group),
     },
   ),
   target("node record", fc.record({ identity, groups: numbers }), {
@@ -303,7 +303,7 @@ export const STORAGE_TARGETS: readonly Target[] = [
         const chunk = { keys, values, isLast: true, rowsThrough: rows.length };
         return encodeChunk(CHUNK, chunk).subarray(0, -4);
       },
-      decode: (given) => decodeChunk(seal(CHUNK_NAME, given), CHUNK),
+      decode: (input) => decodeChunk(seal(CHUNK_NAME, input), CHUNK),
     },
   ),
 ];
@@ -463,7 +463,7 @@ export const PAYLOAD_TARGETS: readonly Target[] = [
       fc.jsonValue().map((value) => encodePayload(value, LIMITS)),
       fc.constantFrom(...RICH.map((value) => encodePayload(value, LIMITS))),
     ),
-    decode: (given) => decodePayload(given, "value"),
+    decode: (input) => decodePayload(input, "value"),
   },
   {
     name: "payload of hostile JSON",
@@ -474,7 +474,7 @@ export const PAYLOAD_TARGETS: readonly Target[] = [
         .record({ json, values: json, v: fc.constantFrom(0, 1, 2, "x") })
         .map(({ v, values, ...rest }) => payloadOf(1, { ...rest, meta: { values, v } })),
     ),
-    decode: (given) => decodePayload(given, "value"),
+    decode: (input) => decodePayload(input, "value"),
   },
 ];
 

@@ -108,7 +108,7 @@ export function oddOptions(
     { weight: 8, arbitrary: options },
     {
       weight: 1,
-      arbitrary: fc.tuple(options, odd).map(([given, value]) => ({ ...given, unknown: value })),
+      arbitrary: fc.tuple(options, odd).map(([input, value]) => ({ ...input, unknown: value })),
     },
     { weight: 1, arbitrary: odd },
   );

@@ -298,13 +298,13 @@ test("Graft's quick start: nodes registered one by one", async () => {
   expect(await run.waitForCompletion()).toEqual({ input: "Hello", result: "processed: Hello" });
 });
 
-test("F4: a registered node waits for canStart, which is evaluated when the state changes", async () => {
-  const asked: number[] = [];
+test("a registered node waits for canStart, which is evaluated when the state changes", async () => {
+  const requested: number[] = [];
   await using runtime = await TestRuntime.open({});
   runtime.graph.registerNode({
     name: "late",
     canStart: ({ n }: { n: number }) => {
-      asked.push(n);
+      requested.push(n);
       return n >= 3;
     },
     execute: (_ctx, { n }: { n: number }) => ({ data: n }),
@@ -321,7 +321,7 @@ test("F4: a registered node waits for canStart, which is evaluated when the stat
     initialNodes: [{ nodeName: "late" }, { nodeName: "count" }],
   });
   expect(await run.waitForCompletion()).toEqual({ n: 4 });
-  expect([...new Set(asked)]).toEqual([0, 1, 2, 3]);
+  expect([...new Set(requested)]).toEqual([0, 1, 2, 3]);
   const { executed } = await run.getStatus();
   expect(executed.map(({ nodeName }) => nodeName)).toEqual([
     "count",

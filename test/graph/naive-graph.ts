@@ -50,9 +50,9 @@ export class NaiveGraph {
 
   /** Returns the executions that have started since the last call. */
   takeBegun(): string[] {
-    const begun = this.#begun.slice(this.#taken).map(({ id }) => id);
+    const started = this.#begun.slice(this.#taken).map(({ id }) => id);
     this.#taken = this.#begun.length;
-    return begun;
+    return started;
   }
 
   /** Whether nothing runs or waits. */

@@ -5,7 +5,7 @@ import { createHash } from "node:crypto";
 import { defineGraph, type GraphDefinition } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
-import { parseOperationKey } from "../../src/model/operation-key.ts";
+import { parseOperationKey } from "../../src/model/base/operation-key.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { IS_FULL, range } from "../support/suite.ts";
 import { NaiveGraph, type NaiveNext } from "./naive-graph.ts";
@@ -195,8 +195,8 @@ describe.each(range(IS_FULL ? 100 : 15))("SEED=%d", (seed) => {
     const graph = graphOf(plan, new Map(), () => 0);
     await using runtime = await TestRuntime.open({ workflows: [graph], seed, replay: "always" });
     const run = await runtime.startWorkflow(graph, INPUT);
-    for (let life = 0; life < 3; life += 1) {
-      await runtime.sleep(`${(seed * 7 + life * 11) % 40}s`);
+    for (let boot = 0; boot < 3; boot += 1) {
+      await runtime.sleep(`${(seed * 7 + boot * 11) % 40}s`);
       await runtime.restart();
     }
     const end = await run.waitForCompletion();

@@ -112,7 +112,7 @@ slowTest(
   },
 );
 
-test("F7: a name that no member has registered is refused at the start, and when a node returns it", async () => {
+test("a name that no member has registered is refused at the start, and when a node returns it", async () => {
   const runtime = await open("n1");
   runtime.graph.registerNode({
     name: "add",
@@ -127,7 +127,7 @@ test("F7: a name that no member has registered is refused at the start, and when
   expect((await run.getStatus()).executed).toEqual([]);
 });
 
-test("F21: a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
+test("a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
   const attempts: number[] = [];
   const { promise: released, resolve: release } = deferred();
   const slow = (): {

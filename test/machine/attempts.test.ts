@@ -1,6 +1,6 @@
 // Attempts, heartbeats, cancelled timers and suspension: the state of operations and runs outside the history.
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../src/model/command.ts";
+import type { Command } from "../../src/model/commands/command.ts";
 import {
   attemptFailed,
   attemptStarted,
@@ -9,10 +9,10 @@ import {
   complete,
   FAILURE,
   heartbeat,
-  parked,
   payload,
   placed,
   start,
+  suspended,
   timerCancelled,
   timerFired,
   timerSet,
@@ -234,24 +234,27 @@ describe("a cancelled timer", () => {
 describe("a suspended run", () => {
   test("records the seq at which it was suspended, in memory and after a restart", () => {
     const bench = started();
-    expect(bench.machine.activeRun("order-1")?.parkedThrough).toBeNull();
-    const { results, effects } = bench.apply(1001, checkpoint(KEY), parked(0));
+    expect(bench.machine.activeRun("order-1")?.suspendedThrough).toBeNull();
+    const { results, effects } = bench.apply(1001, checkpoint(KEY), suspended(0));
     expect(results).toEqual([APPLIED, APPLIED]);
     expect(effects.at(-1)).toMatchObject({ type: "runParked", seq: 0 });
-    expect(bench.apply(1002, parked(1)).results).toEqual([APPLIED]);
+    expect(bench.apply(1002, suspended(1)).results).toEqual([APPLIED]);
     bench.restart();
-    expect(bench.machine.activeRun("order-1")).toMatchObject({ parkedThrough: 1, lastSeq: 1 });
+    expect(bench.machine.activeRun("order-1")).toMatchObject({ suspendedThrough: 1, lastSeq: 1 });
   });
 
   test("is no longer suspended once an attempt starts, although that adds no history event", () => {
     const bench = started();
-    bench.apply(1001, attemptFailed(KEY, 1), parked(1));
+    bench.apply(1001, attemptFailed(KEY, 1), suspended(1));
     bench.apply(1002, attemptStarted(KEY, 1));
-    expect(bench.machine.activeRun("order-1")?.parkedThrough).toBe(1);
+    expect(bench.machine.activeRun("order-1")?.suspendedThrough).toBe(1);
     bench.apply(1003, attemptStarted(KEY, 2));
-    expect(bench.machine.activeRun("order-1")?.parkedThrough).toBeNull();
+    expect(bench.machine.activeRun("order-1")?.suspendedThrough).toBeNull();
     bench.restart();
-    expect(bench.machine.activeRun("order-1")).toMatchObject({ parkedThrough: null, lastSeq: 1 });
+    expect(bench.machine.activeRun("order-1")).toMatchObject({
+      suspendedThrough: null,
+      lastSeq: 1,
+    });
   });
 
   test.each<{ name: string; seq: number; reason: string }>([
@@ -260,10 +263,10 @@ describe("a suspended run", () => {
     { name: "through what has not come yet", seq: 2, reason: "notReached" },
   ])("is unchanged when it is suspended $name", ({ seq, reason }) => {
     const bench = started();
-    bench.apply(1001, checkpoint(KEY), parked(1));
-    const { results, changes } = bench.apply(1002, parked(seq));
+    bench.apply(1001, checkpoint(KEY), suspended(1));
+    const { results, changes } = bench.apply(1002, suspended(seq));
     expect(results).toEqual([ignored(reason)]);
     expect(changes.keys).toEqual(["machine"]);
-    expect(bench.machine.activeRun("order-1")?.parkedThrough).toBe(1);
+    expect(bench.machine.activeRun("order-1")?.suspendedThrough).toBe(1);
   });
 });

@@ -1,8 +1,8 @@
 // External calls: the effects and results of Signal, Cancel and Terminate, and the result of a repeated request.
 import { describe, expect, test } from "vitest";
-import { type Command, encodeCommand } from "../../src/model/command.ts";
+import { type Command, encodeCommand } from "../../src/model/commands/command.ts";
 import { decodeRunEvent } from "../../src/model/run-record.ts";
-import { historyKey } from "../../src/model/state-keys.ts";
+import { historyKey } from "../../src/model/state/state-keys.ts";
 import {
   Bench,
   cancel,
@@ -184,9 +184,9 @@ describe("the limits that a signal carries", () => {
       signal("x", { value: "y", ...limits, historyBytesMax: historyBytes + size }),
     ).length;
     const bytesMax = historyBytes + probe + bytesPast;
-    const asked = signal("x", { value: "y", ...limits, historyBytesMax: bytesMax });
-    expect(encodeCommand(asked)).toHaveLength(probe);
-    expect(bench.apply(1002, asked).results).toEqual([answer("signal", outcome, 1)]);
+    const requested = signal("x", { value: "y", ...limits, historyBytesMax: bytesMax });
+    expect(encodeCommand(requested)).toHaveLength(probe);
+    expect(bench.apply(1002, requested).results).toEqual([answer("signal", outcome, 1)]);
   });
 });
 

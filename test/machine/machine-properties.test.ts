@@ -3,11 +3,11 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
-import { encodeBatch } from "../../src/model/batch.ts";
-import { type Command, encodeCommand } from "../../src/model/command.ts";
-import { orderedNumber } from "../../src/model/key-parts.ts";
+import { type Command, encodeCommand } from "../../src/model/commands/command.ts";
 import { decodeRunEvents } from "../../src/model/run-record.ts";
-import { historyOf, operationsOf, parseHistoryKey } from "../../src/model/state-keys.ts";
+import { orderedNumber } from "../../src/model/state/key-parts.ts";
+import { historyOf, operationsOf, parseHistoryKey } from "../../src/model/state/state-keys.ts";
+import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { compareUtf8 } from "../../src/util/utf8-order.ts";
 import { command as anyCommand } from "../model/support/commands.ts";
 import { cases, slowTest } from "../support/suite.ts";
@@ -26,7 +26,6 @@ import {
   forked,
   heartbeat,
   id,
-  parked,
   pause,
   payload,
   placed,
@@ -36,6 +35,7 @@ import {
   retire,
   signal,
   start,
+  suspended,
   terminate,
   terminateCall,
   timerCancelled,
@@ -49,7 +49,7 @@ import {
 import { inShort, NaiveMachine, type NaiveRun } from "./support/naive-machine.ts";
 import { describeEffect } from "./support/shown.ts";
 
-const given = fc.record({
+const input = fc.record({
   workflowId: fc.constantFrom("a", "a/1", "b"),
   run: fc.nat({ max: 3 }),
 });
@@ -75,32 +75,32 @@ const attributes = fc.dictionary(
 );
 
 const own: fc.Arbitrary<Command> = fc.oneof(
-  { weight: 4, arbitrary: fc.tuple(key, given).map(([name, run]) => checkpoint(name, run)) },
+  { weight: 4, arbitrary: fc.tuple(key, input).map(([name, run]) => checkpoint(name, run)) },
   {
     weight: 3,
-    arbitrary: fc.tuple(key, small, given).map(([name, ms, run]) => timerSet(name, ms, run)),
+    arbitrary: fc.tuple(key, small, input).map(([name, ms, run]) => timerSet(name, ms, run)),
   },
   {
     weight: 1,
-    arbitrary: fc.tuple(key, small, given).map(([name, ms, run]) => timerSetUntil(name, ms, run)),
+    arbitrary: fc.tuple(key, small, input).map(([name, ms, run]) => timerSetUntil(name, ms, run)),
   },
   {
     weight: 4,
     arbitrary: fc
-      .tuple(key, given, fc.boolean())
+      .tuple(key, input, fc.boolean())
       .map(([name, run, settles]) => timerFired(name, { ...run, settles })),
   },
   {
     weight: 4,
     arbitrary: fc
-      .tuple(fc.constantFrom("$timeout", "$start"), given)
+      .tuple(fc.constantFrom("$timeout", "$start"), input)
       .map(([name, run]) => timerFired(name, run)),
   },
-  { weight: 1, arbitrary: fc.tuple(key, given).map(([name, run]) => timerCancelled(name, run)) },
+  { weight: 1, arbitrary: fc.tuple(key, input).map(([name, run]) => timerCancelled(name, run)) },
   {
     weight: 3,
     arbitrary: fc
-      .tuple(key, attempt, given, fc.constantFrom({}, {}, { details: "failing" }))
+      .tuple(key, attempt, input, fc.constantFrom({}, {}, { details: "failing" }))
       .map(([name, number, run, details]) =>
         attemptFailed(name, number, { ...run, ...details, retryDelayMs: 7 }),
       ),
@@ -108,7 +108,7 @@ const own: fc.Arbitrary<Command> = fc.oneof(
   {
     weight: 3,
     arbitrary: fc
-      .tuple(key, attempt, given, fc.boolean())
+      .tuple(key, attempt, input, fc.boolean())
       .map(([name, number, run, interrupted]) =>
         attemptStarted(name, number, { ...run, interrupted }),
       ),
@@ -116,27 +116,27 @@ const own: fc.Arbitrary<Command> = fc.oneof(
   {
     weight: 3,
     arbitrary: fc
-      .tuple(key, attempt, given)
+      .tuple(key, attempt, input)
       .map(([name, number, run]) => heartbeat(name, number, run)),
   },
   {
     weight: 2,
     arbitrary: fc
-      .tuple(key, attempt, given, fc.integer({ min: 1, max: 3 }))
+      .tuple(key, attempt, input, fc.integer({ min: 1, max: 3 }))
       .map(([name, number, run, replicaId]) => placed(name, number, { ...run, replicaId })),
   },
-  { weight: 2, arbitrary: fc.tuple(attempt, given).map(([seq, run]) => parked(seq, run)) },
-  { weight: 1, arbitrary: fc.tuple(given, seen).map(([run, end]) => complete({ ...run, ...end })) },
+  { weight: 2, arbitrary: fc.tuple(attempt, input).map(([seq, run]) => suspended(seq, run)) },
+  { weight: 1, arbitrary: fc.tuple(input, seen).map(([run, end]) => complete({ ...run, ...end })) },
   {
     weight: 1,
     arbitrary: fc
-      .tuple(given, fc.constantFrom({}, { kind: "cancelled" as const }), seen)
+      .tuple(input, fc.constantFrom({}, { kind: "cancelled" as const }), seen)
       .map(([run, kind, end]) => fail({ ...run, ...kind, ...end })),
   },
-  { weight: 2, arbitrary: given.map(closing) },
+  { weight: 2, arbitrary: input.map(closing) },
   {
     weight: 2,
-    arbitrary: fc.tuple(attributes, given).map(([changes, run]) => attributesSet(changes, run)),
+    arbitrary: fc.tuple(attributes, input).map(([changes, run]) => attributesSet(changes, run)),
   },
   {
     weight: 3,
@@ -148,13 +148,13 @@ const own: fc.Arbitrary<Command> = fc.oneof(
           maxLength: 2,
         }),
       })
-      .chain((next) => given.map((run) => continued({ ...run, ...next }))),
+      .chain((next) => input.map((run) => continued({ ...run, ...next }))),
   },
   {
     weight: 2,
-    arbitrary: fc.tuple(fc.nat({ max: 40 }), given).map(([one, run]) => updateCompleted(one, run)),
+    arbitrary: fc.tuple(fc.nat({ max: 40 }), input).map(([one, run]) => updateCompleted(one, run)),
   },
-  { weight: 1, arbitrary: given.map(terminate) },
+  { weight: 1, arbitrary: input.map(terminate) },
 );
 
 const PLACED = [
@@ -166,7 +166,7 @@ const queued: fc.Arbitrary<Command> = fc.oneof(
   {
     weight: 5,
     arbitrary: fc
-      .tuple(fc.array(given, { maxLength: 4 }), fc.constantFrom(0, 10))
+      .tuple(fc.array(input, { maxLength: 4 }), fc.constantFrom(0, 10))
       .map(([runs, windowMs]) => admit(runs, { windowMs })),
   },
   {
@@ -269,7 +269,7 @@ const fork: fc.Arbitrary<Command> = fc
     run: fc.nat({ max: 3 }),
     request: fc.nat({ max: 20 }),
     source: fc
-      .tuple(given, fc.integer({ min: 1, max: 2 }))
+      .tuple(input, fc.integer({ min: 1, max: 2 }))
       .map(([of, runNumber]) => ({ ...of, runNumber })),
     copiedThrough: fc.nat({ max: 4 }),
     kept: ranges,
@@ -284,7 +284,7 @@ const retired: fc.Arbitrary<Command> = fc
   .record({
     runs: fc.array(
       fc
-        .tuple(given, fc.integer({ min: 1, max: 4 }), fc.nat({ max: 3 }), fc.nat({ max: 9 }))
+        .tuple(input, fc.integer({ min: 1, max: 4 }), fc.nat({ max: 3 }), fc.nat({ max: 9 }))
         .map(([run, runNumber, from, rows]) => ({ ...run, runNumber, from, through: from + rows })),
       { maxLength: 12 },
     ),
@@ -299,7 +299,7 @@ const retired: fc.Arbitrary<Command> = fc
     held: fc.array(
       fc
         .tuple(
-          given,
+          input,
           fc.integer({ min: 1, max: 4 }),
           fc.array(fc.nat({ max: 40 }), { maxLength: 9 }),
         )
@@ -328,14 +328,18 @@ const groups = fc.array(
 );
 type Groups = readonly { readonly step: number; readonly commands: readonly Command[] }[];
 
-interface Told {
+interface Outcome {
   readonly results: readonly string[];
   readonly effects: readonly string[];
   readonly digest: string;
 }
 
 /** `cut` says after which commands a batch ends, `restart` after which batches the process ends. */
-function play(played: Groups, cut: () => boolean, restart: () => boolean): Told & { bench: Bench } {
+function play(
+  played: Groups,
+  cut: () => boolean,
+  restart: () => boolean,
+): Outcome & { bench: Bench } {
   const bench = new Bench();
   const results: string[] = [];
   const effects: string[] = [];
@@ -399,15 +403,15 @@ describe("the machine", () => {
         time = Math.max(0, time + step);
         const { results, effects } = bench.apply(time, ...commands);
         for (const [at, result] of results.entries()) {
-          const told = inShort(result).replace(/ \d.*$/, "");
+          const reported = inShort(result).replace(/ \d.*$/, "");
           if (/^existing \d+ of/.test(inShort(result))) met.add("existing by its debounceKey");
           const command = commands[at];
-          met.add(told);
+          met.add(reported);
           // Any other result belongs to an earlier request with the same id.
-          if (command?.type !== "RunFork" || !/^(started|notFound|alreadyRunning)/.test(told))
+          if (command?.type !== "RunFork" || !/^(started|notFound|alreadyRunning)/.test(reported))
             continue;
           const hasCopies = command.start.forkedFrom.copiedThrough > 1;
-          met.add(`fork ${told}${told === "started" && hasCopies ? " with copies" : ""}`);
+          met.add(`fork ${reported}${reported === "started" && hasCopies ? " with copies" : ""}`);
         }
         for (const effect of effects) {
           met.add(effect.type === "runEnded" ? `ended ${effect.status}` : effect.type);
@@ -451,10 +455,10 @@ describe("the machine", () => {
     bench.apply(5, start({ workflowId: "a" }), timerSet("sleep#0", 3, { workflowId: "a" }));
     let refused = 0;
     let taken = 0;
-    const property = fc.property(bytes, (given) => {
+    const property = fc.property(bytes, (input) => {
       const before = inMemory(bench);
       try {
-        bench.applyBytes(given);
+        bench.applyBytes(input);
         taken += 1;
       } catch (error) {
         const isTyped =
@@ -506,7 +510,9 @@ const ALL_THAT_CAN_HAPPEN: readonly string[] = [
   "cancel repeated",
   "cancel otherWorkflow",
   ...["pause", "resume"].flatMap((kind) =>
-    ["done", "notFound", "closed", "repeated", "otherWorkflow"].map((said) => `${kind} ${said}`),
+    ["done", "notFound", "closed", "repeated", "otherWorkflow"].map(
+      (output) => `${kind} ${output}`,
+    ),
   ),
   "terminate done",
   "terminate notFound",
@@ -568,7 +574,7 @@ function expectSameRuns({ machine, state }: Bench, oracle: NaiveMachine): void {
       historyLength: run.events.length,
       historyBytes: bytes,
       cancelRequested: run.cancelRequested,
-      parkedThrough: run.parkedThrough,
+      suspendedThrough: run.suspendedThrough,
       retentionMs: run.retentionMs,
       pauseSeq:
         run.pausedAt === null || run.status !== "running" ? null : run.events.lastIndexOf("Pause"),
@@ -594,8 +600,8 @@ function expectSameRuns({ machine, state }: Bench, oracle: NaiveMachine): void {
     rows += (run.status === "running" ? 2 : 3) + history.length + run.pending.length + timers;
   }
   const found = state.rows({ gte: "attribute/", lt: "attribute0" }).map(({ key: name }) => name);
-  const wanted = new Set(oracle.runs.flatMap(keysOfAttributes));
-  expect(found).toEqual([...wanted].toSorted(compareUtf8));
+  const expected = new Set(oracle.runs.flatMap(keysOfAttributes));
+  expect(found).toEqual([...expected].toSorted(compareUtf8));
   const isAttributed = ({ commands }: NaiveRun): boolean =>
     commands.some(
       (one, seq) =>
@@ -603,7 +609,7 @@ function expectSameRuns({ machine, state }: Bench, oracle: NaiveMachine): void {
         // A later start brings its input alone.
         (seq === 0 && one.type === "RunStart" && (one.searchable?.length ?? 0) > 0),
     );
-  rows += wanted.size + oracle.runs.filter(isAttributed).length;
+  rows += expected.size + oracle.runs.filter(isAttributed).length;
   if (oracle.isFenced) rows += 7;
   rows += [...oracle.kept].length + 2 * oracle.requests.length;
   rows +=

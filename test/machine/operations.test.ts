@@ -2,10 +2,10 @@
 import { describe, expect, test } from "vitest";
 import { UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
-import { encodeBatch } from "../../src/model/batch.ts";
-import { type Command, encodeCommand } from "../../src/model/command.ts";
+import { type Command, encodeCommand } from "../../src/model/commands/command.ts";
 import { decodeRunEvent } from "../../src/model/run-record.ts";
-import { historyKey } from "../../src/model/state-keys.ts";
+import { historyKey } from "../../src/model/state/state-keys.ts";
+import { encodeBatch } from "../../src/model/wire/batch.ts";
 import {
   attemptFailed,
   Bench,

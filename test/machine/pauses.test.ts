@@ -8,12 +8,12 @@ test("resuming a run sets every timer again, due or not, because the leader may 
   replica.apply(10, start({ runTimeoutMs: 100 }), timerSet("sleep#0", 5), timerSet("sleep#1", 50));
   replica.apply(20, pause({ request: 7 }));
   replica.apply(30, resume({ request: 8 }));
-  const told = replica.told[replica.index] ?? "";
+  const reported = replica.told[replica.index] ?? "";
   for (const [key, deadline] of [
     ["sleep#0", 16],
     ["sleep#1", 61],
     ["$timeout", 121],
   ] as const) {
-    expect(told).toContain(`{"key":"${key}","deadline":${deadline},"attempt":0}`);
+    expect(reported).toContain(`{"key":"${key}","deadline":${deadline},"attempt":0}`);
   }
 });

@@ -6,7 +6,7 @@
  * `SEED=… SEEDS=… npm run test:slow -- test/machine/replicas-random` tries other seeds.
  */
 import { expect, test } from "vitest";
-import { type Dice, diceFor } from "../simulation/core/random.ts";
+import { randomFor, type SimRandom } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { type CalmLog, makeCalmLog } from "./support/calm-log.ts";
 import { Replica } from "./support/replica.ts";
@@ -21,16 +21,16 @@ test.each(seeds(SEEDS, SEED))(
   "replicas agree regardless of when they save (SEED=%d)",
   async (seed) => {
     const expected = await makeCalmLog(seed, BATCHES);
-    const dice = diceFor(seed, "replicas");
-    for (let other = 0; other < OTHERS; other += 1) await saveByChance(dice, expected);
+    const random = randomFor(seed, "replicas");
+    for (let other = 0; other < OTHERS; other += 1) await saveByChance(random, expected);
   },
 );
 
-async function saveByChance(dice: Dice, expected: CalmLog): Promise<void> {
+async function saveByChance(random: SimRandom, expected: CalmLog): Promise<void> {
   const { batches, told, runsAt } = expected;
   const replica = new Replica();
   while (replica.index < batches.length) {
-    const roll = dice.below(48);
+    const roll = random.below(48);
     if (roll < 18) {
       replica.applyBytes(batches[replica.index] ?? new Uint8Array());
       expect(replica.told[replica.index]).toBe(told[replica.index]);
@@ -38,7 +38,7 @@ async function saveByChance(dice: Dice, expected: CalmLog): Promise<void> {
     else if (roll < 38) replica.write();
     else if (roll < 47) replica.tell();
     else await replica.restart();
-    if (dice.chance(0.2)) await expectSameRows(replica, expected);
+    if (random.chance(0.2)) await expectSameRows(replica, expected);
   }
   replica.save();
   expect(replica.overlay.size).toBe(0);

@@ -1,6 +1,10 @@
 // An id chosen by the sender of a signal is retained exactly as long as the run that accepted the signal.
 import { describe, expect, test } from "vitest";
-import { DEDUPE_WINDOW_MS, RETIRE_REQUESTS_MAX, type Retention } from "../../src/model/limits.ts";
+import {
+  DEDUPE_WINDOW_MS,
+  RETIRE_REQUESTS_MAX,
+  type Retention,
+} from "../../src/model/base/limits.ts";
 import { Bench, complete, id, signal, start, update, updateCompleted } from "./support/commands.ts";
 import { forget } from "./support/retire.ts";
 

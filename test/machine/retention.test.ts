@@ -1,9 +1,9 @@
 // Retention: what a Retire deletes and what it leaves, and the plan that a leader uses to select runs.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Command } from "../../src/model/command.ts";
-import { DEDUPE_WINDOW_MS, RETIRE_ROWS_MAX, type Retention } from "../../src/model/limits.ts";
-import { historyOf } from "../../src/model/state-keys.ts";
+import { DEDUPE_WINDOW_MS, RETIRE_ROWS_MAX, type Retention } from "../../src/model/base/limits.ts";
+import type { Command } from "../../src/model/commands/command.ts";
+import { historyOf } from "../../src/model/state/state-keys.ts";
 import {
   Bench,
   checkpoint,
@@ -108,8 +108,8 @@ describe("a retired run", () => {
     bench.apply(1002, retire({ runs: [{ runNumber: 2, run: 2, through: 1 }] }));
     expect(bench.machine.findRun("order-1")).toBeUndefined();
     expect(bench.machine.findRun("order-1", 1)?.status).toBe("completed");
-    const told = bench.apply(1003, signal("x")).results;
-    expect(told).toMatchObject([{ outcome: "notFound", runNumber: 0 }]);
+    const reported = bench.apply(1003, signal("x")).results;
+    expect(reported).toMatchObject([{ outcome: "notFound", runNumber: 0 }]);
     const { results } = bench.apply(1004, start({ run: 3, request: 9 }));
     expect(results).toMatchObject([{ outcome: "started", runNumber: 3, existing: null }]);
     bench.apply(1005, retire({ runs: [{ through: 2 }] }), complete({ run: 3 }));
@@ -271,16 +271,16 @@ test("leaves exactly what may be retained (SEED=87)", () => {
     lasts: fc.option(fc.nat({ max: 100 })),
     retentionMs: fc.option(fc.integer({ min: 1, max: 100 })),
   });
-  const asked = fc.record({ ageMs: fc.nat({ max: 150 }), endedRunsMax: fc.nat({ max: 12 }) });
-  const given = [fc.array(run, { maxLength: 25 }), asked, fc.nat({ max: 250 })] as const;
-  const property = fc.property(...given, (runs, retention, wait) => {
+  const requested = fc.record({ ageMs: fc.nat({ max: 150 }), endedRunsMax: fc.nat({ max: 12 }) });
+  const input = [fc.array(run, { maxLength: 25 }), requested, fc.nat({ max: 250 })] as const;
+  const property = fc.property(...input, (runs, retention, wait) => {
     const bench = new Bench();
     const events = runs.flatMap(({ at, lasts, retentionMs }, run) => {
       const workflowId = `w${run}`;
       const own = retentionMs === null ? null : { retentionMs };
-      const begin = { at, command: start({ workflowId, run, ...own }) };
-      if (lasts === null) return [begin];
-      return [begin, { at: at + lasts, command: complete({ workflowId, run }) }];
+      const launch = { at, command: start({ workflowId, run, ...own }) };
+      if (lasts === null) return [launch];
+      return [launch, { at: at + lasts, command: complete({ workflowId, run }) }];
     });
     events.sort((one, other) => one.at - other.at);
     for (const { at, command } of events) bench.apply(at, command);

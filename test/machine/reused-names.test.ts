@@ -4,10 +4,10 @@
  */
 import { describe, expect, test } from "vitest";
 import { Machine } from "../../src/machine/machine.ts";
-import type { Command } from "../../src/model/command.ts";
-import { historyOf } from "../../src/model/state-keys.ts";
-import type { StateReader } from "../../src/model/state-reader.ts";
-import { loadState } from "../../src/workflow/apply/state-host.ts";
+import type { Command } from "../../src/model/commands/command.ts";
+import { historyOf } from "../../src/model/state/state-keys.ts";
+import type { StateReader } from "../../src/model/state/state-reader.ts";
+import { loadState } from "../../src/workflow/apply/apply-loop.ts";
 import { checkpoint, complete, retire, start } from "./support/commands.ts";
 import { Replica } from "./support/replica.ts";
 import { allRows } from "./support/shown.ts";

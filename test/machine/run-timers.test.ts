@@ -1,8 +1,12 @@
 // A run's own timers: its timeout and its start delay.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { START_KEY, TIMEOUT_KEY } from "../../src/model/command.ts";
-import { type OperationParts, operationKey, scopePath } from "../../src/model/operation-key.ts";
+import {
+  type OperationParts,
+  operationKey,
+  scopePath,
+} from "../../src/model/base/operation-key.ts";
+import { START_KEY, TIMEOUT_KEY } from "../../src/model/commands/command.ts";
 import {
   Bench,
   checkpoint,
@@ -135,9 +139,9 @@ test("no operation key collides with the key of a run's own timer (SEED=86)", ()
     count: fc.option(count),
   });
   const scope = fc.option(fc.tuple(name, count));
-  const property = fc.property(scope, parts, (given, operation) => {
+  const property = fc.property(scope, parts, (input, operation) => {
     const path =
-      given === null ? "" : scopePath("", { kind: null, name: given[0], count: given[1] });
+      input === null ? "" : scopePath("", { kind: null, name: input[0], count: input[1] });
     expect([START_KEY, TIMEOUT_KEY]).not.toContain(operationKey(path, operation));
   });
   fc.assert(property, { seed: 86, numRuns: 500 });

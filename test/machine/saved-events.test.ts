@@ -4,7 +4,7 @@
  */
 import { expect, test, vi } from "vitest";
 import { SavedEvents } from "../../src/machine/saved-events.ts";
-import { historyPrefix } from "../../src/model/state-keys.ts";
+import { historyPrefix } from "../../src/model/state/state-keys.ts";
 import { checkpoint, complete, start } from "./support/commands.ts";
 import { Replica } from "./support/replica.ts";
 import { allRows } from "./support/shown.ts";

@@ -1,6 +1,6 @@
 // Calls between runs in the state machine: a Send applies once, a child's end reaches its parent, and an ended parent fills the outbox.
 import { describe, expect, test } from "vitest";
-import type { ChildPolicy, Command, RunStart, SentCall } from "../../src/model/command.ts";
+import type { ChildPolicy, Command, RunStart, SentCall } from "../../src/model/commands/command.ts";
 import {
   Bench,
   complete,
@@ -16,7 +16,7 @@ import {
 const PARENT = { workflowId: "parent", runId: id(1) };
 const CHILD_KEY = "child:c#0";
 
-function begun(): Bench {
+function opened(): Bench {
   const bench = new Bench();
   bench.apply(1000, start({ workflowId: "parent", run: 1 }));
   return bench;
@@ -28,9 +28,9 @@ function send(key: string, call: Command, child: ChildPolicy | null = null): Com
 
 function child(
   onClose: ChildPolicy["onClose"],
-  given: Partial<RunStart> & { run?: number } = {},
+  options: Partial<RunStart> & { run?: number } = {},
 ): Command {
-  const { run = 2, ...rest } = given;
+  const { run = 2, ...rest } = options;
   const parent = { ...PARENT, runNumber: 1, key: CHILD_KEY };
   const call = start({ workflowId: "child", run, ifRunning: "fail", parent, ...rest });
   return send(CHILD_KEY, call, { onClose, onCancel: "wait" });
@@ -45,7 +45,7 @@ function rows(bench: Bench, family: string): string[] {
 
 describe("a send", () => {
   test("is applied and answered in one batch, and ignored when repeated", () => {
-    const bench = begun();
+    const bench = opened();
     const { results, effects } = bench.apply(1001, child("terminate"), child("terminate"));
     expect(results).toEqual([{ type: "applied" }, { type: "ignored", reason: "repeated" }]);
     expect(effects.map(({ type }) => type)).toEqual(["runStarted", "historyAppended"]);
@@ -61,7 +61,7 @@ describe("a send", () => {
   });
 
   test("that is refused reports the reason to its sender, and creates no child", () => {
-    const bench = begun();
+    const bench = opened();
     bench.apply(1001, start({ workflowId: "child", run: 9 }));
     const { effects } = bench.apply(1002, child("terminate"));
     expect(effects).toMatchObject([
@@ -71,7 +71,7 @@ describe("a send", () => {
   });
 
   test("to its own run is delivered before its answer", () => {
-    const bench = begun();
+    const bench = opened();
     const { effects } = bench.apply(1001, send("send:x#0", signal("x", { workflowId: "parent" })));
     expect(effects).toMatchObject([
       { event: { seq: 1, command: { type: "Signal" } } },
@@ -80,7 +80,7 @@ describe("a send", () => {
   });
 
   test("from an ended run is ignored", () => {
-    const bench = begun();
+    const bench = opened();
     const { results } = bench.apply(
       1001,
       complete({ workflowId: "parent", run: 1 }),
@@ -93,7 +93,7 @@ describe("a send", () => {
 
 describe("the end", () => {
   test("of a child is the next event of its parent, and removes the rows that link them", () => {
-    const bench = begun();
+    const bench = opened();
     bench.apply(1001, child("terminate"));
     bench.restart();
     const { effects } = bench.apply(1002, complete({ workflowId: "child", run: 2 }));
@@ -109,7 +109,7 @@ describe("the end", () => {
     { policy: "cancel", left: 1, active: 1 },
     { policy: "abandon", left: 0, active: 1 },
   ])("of a parent puts $left of $policy into the outbox", ({ policy, left, active }) => {
-    const bench = begun();
+    const bench = opened();
     bench.apply(1001, child(policy));
     bench.apply(1002, terminate({ workflowId: "parent", run: 1 }));
     expect(rows(bench, "outbox")).toHaveLength(left);
@@ -138,7 +138,7 @@ describe("a fork with an open child", () => {
 
   /** The parent has ended, its close policy is in the outbox, and its fork is run 5 of "fork". */
   function forkedWith(onClose: ChildPolicy["onClose"]): Bench {
-    const bench = begun();
+    const bench = opened();
     bench.apply(1001, child(onClose));
     bench.apply(1002, terminate({ workflowId: "parent", run: 1 }), fork("fork", 5));
     bench.restart();
@@ -159,7 +159,7 @@ describe("a fork with an open child", () => {
     };
   }
 
-  const told = (workflowId: string, status: string): unknown =>
+  const reported = (workflowId: string, status: string): unknown =>
     expect.objectContaining({
       event: expect.objectContaining({
         command: expect.objectContaining({ type: "ChildEnded", workflowId, status }),
@@ -170,7 +170,9 @@ describe("a fork with an open child", () => {
     const bench = forkedWith("terminate");
     bench.apply(1003, adopt("terminate"), DELIVER);
     expect(bench.machine.activeRun("child")?.runNumber).toBe(1);
-    expect(bench.apply(1004, complete(CHILD)).effects).toContainEqual(told("fork", "completed"));
+    expect(bench.apply(1004, complete(CHILD)).effects).toContainEqual(
+      reported("fork", "completed"),
+    );
     expect([...rows(bench, "parent"), ...rows(bench, "outbox")]).toEqual([]);
   });
 
@@ -190,7 +192,7 @@ describe("a fork with an open child", () => {
     bench.restart();
     bench.apply(1004, continued({ ...CHILD, next: 3 }));
     const { effects } = bench.apply(1005, complete({ ...CHILD, run: 3 }));
-    expect(effects).toContainEqual(told("fork", "completed"));
+    expect(effects).toContainEqual(reported("fork", "completed"));
   });
 
   test("waits while the child belongs to another fork, and then receives its result", () => {
@@ -199,8 +201,8 @@ describe("a fork with an open child", () => {
     const { results } = bench.apply(1003, adopt("abandon"), fork("second", 6), second);
     expect(results[2]).toEqual({ type: "ignored", reason: "notReached" });
     const { effects } = bench.apply(1004, complete(CHILD), second);
-    expect(effects).toContainEqual(told("fork", "completed"));
-    expect(effects).toContainEqual(told("second", "completed"));
+    expect(effects).toContainEqual(reported("fork", "completed"));
+    expect(effects).toContainEqual(reported("second", "completed"));
   });
 
   test.each([
@@ -215,7 +217,7 @@ describe("a fork with an open child", () => {
       expect(bench.machine.findRun("child")).toBeUndefined();
       const { effects } = bench.apply(1005, adopt(onClose));
       expect(bench.machine.activeRun("child") !== undefined).toBe(isRestarted);
-      if (!isRestarted) expect(effects).toContainEqual(told("fork", "terminated"));
+      if (!isRestarted) expect(effects).toContainEqual(reported("fork", "terminated"));
     },
   );
 
@@ -227,7 +229,7 @@ describe("a fork with an open child", () => {
     bench.apply(1003, DELIVER);
     if (isForgotten) bench.apply(1004, retire({ runs: [{ ...CHILD, through: 1 }] }));
     bench.apply(1005, start({ workflowId: "child", run: 9, ifClosed: "startNew" }));
-    expect(bench.apply(1006, adopt("terminate")).effects).toEqual([told("fork", "terminated")]);
+    expect(bench.apply(1006, adopt("terminate")).effects).toEqual([reported("fork", "terminated")]);
     expect(bench.machine.activeRun("child")?.runId).toEqual(id(9));
   });
 });

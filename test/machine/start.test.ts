@@ -1,8 +1,8 @@
 // Starting runs: the two policies, conflicts of definition, repeated requests.
 import { describe, expect, test } from "vitest";
 import { decideStart } from "../../src/machine/start-policy.ts";
-import type { Command, IfClosed, IfRunning, RunStart } from "../../src/model/command.ts";
-import type { RunStatusName } from "../../src/model/history-event.ts";
+import type { RunStatusName } from "../../src/model/base/names.ts";
+import type { Command, IfClosed, IfRunning, RunStart } from "../../src/model/commands/command.ts";
 import {
   Bench,
   checkpoint,
@@ -49,13 +49,15 @@ describe("a start call for a workflow id", () => {
     { end: terminate, ifClosed: "startNew", outcome: "started" },
     { end: terminate, ifClosed: "startNewIfFailed", outcome: "started" },
     { end: terminate, ifClosed: "fail", outcome: "alreadyClosed" },
-  ])("that has ended ($end.name), with ifClosed $ifClosed: $outcome", (given) => {
+  ])("that has ended ($end.name), with ifClosed $ifClosed: $outcome", (input) => {
     for (const ifRunning of RUNNING) {
       const bench = new Bench();
-      bench.apply(5, start(), given.end({ run: 1 }));
-      const asked = start({ run: 2, ifRunning, ifClosed: given.ifClosed });
-      const runNumber = given.outcome === "started" ? 2 : 1;
-      expect(bench.apply(6, asked).results).toMatchObject([{ outcome: given.outcome, runNumber }]);
+      bench.apply(5, start(), input.end({ run: 1 }));
+      const requested = start({ run: 2, ifRunning, ifClosed: input.ifClosed });
+      const runNumber = input.outcome === "started" ? 2 : 1;
+      expect(bench.apply(6, requested).results).toMatchObject([
+        { outcome: input.outcome, runNumber },
+      ]);
     }
   });
 
@@ -68,12 +70,12 @@ describe("a start call for a workflow id", () => {
     { status: "timedOut", isFailed: true },
   ])("startNewIfFailed treats $status as failed: $isFailed", ({ status, isFailed }) => {
     const definition = { workflowName: "w", workflowVersion: 1 };
-    const asked = {
+    const requested = {
       ...definition,
       ifRunning: "useExisting",
       ifClosed: "startNewIfFailed",
     } as const;
-    expect(decideStart(asked, { ...definition, status })).toBe(
+    expect(decideStart(requested, { ...definition, status })).toBe(
       isFailed ? "start" : "alreadyClosed",
     );
   });
@@ -285,10 +287,10 @@ describe("a repeated request id", () => {
 
 test("starts of one key that overflow a history start another run, and each run starts once", () => {
   const bench = new Bench();
-  const asked = { debounceMs: 100, debounceKey: "acme", historyEventsMax: 3 };
+  const requested = { debounceMs: 100, debounceKey: "acme", historyEventsMax: 3 };
   const results = Array.from({ length: 8 }, (_, at) => {
     const workflowId = `w${at}`;
-    const [result] = bench.apply(5 + at, start({ workflowId, request: at, ...asked })).results;
+    const [result] = bench.apply(5 + at, start({ workflowId, request: at, ...requested })).results;
     if (result?.type !== "start") throw new Error("no start");
     bench.restart();
     return `${result.outcome} ${result.workflowId ?? workflowId}`;

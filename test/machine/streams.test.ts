@@ -2,13 +2,13 @@
 // repeated and lost messages can cause, compared with a model of plain lists.
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { StreamWrite } from "../../src/model/command.ts";
+import type { StreamWrite } from "../../src/model/commands/command.ts";
 import {
   decodeStreamRow,
   STREAM_CODEC,
   streamKey,
   streamRowKey,
-} from "../../src/model/stream-commands.ts";
+} from "../../src/model/commands/stream-commands.ts";
 import { cases } from "../support/suite.ts";
 import {
   attemptFailed,
@@ -24,8 +24,8 @@ import { forget } from "./support/retire.ts";
 const RUN = { workflowId: "order-1", runNumber: 1 };
 const KEYS = ["step:x#0", "step:y#0"];
 
-function write(given: Partial<StreamWrite> & { readonly texts: readonly string[] }): StreamWrite {
-  const { texts, ...rest } = given;
+function write(options: Partial<StreamWrite> & { readonly texts: readonly string[] }): StreamWrite {
+  const { texts, ...rest } = options;
   const written = texts.map((text) => {
     const [stream = "", chunk = ""] = text.split(" ");
     return { stream, chunks: [Buffer.from(chunk)] };
@@ -200,8 +200,8 @@ test("any mix of writes yields each attempt's chunks in order, with resets betwe
       ["s1", [] as string[]],
     ]);
     const steps = new Map(KEYS.map((key) => [key, new NaiveStep(key, [...streams.values()])]));
-    const commands = events.map((given) => {
-      const { key, attempt, type } = given;
+    const commands = events.map((input) => {
+      const { key, attempt, type } = input;
       const step = steps.get(key);
       if (type === "started") {
         step?.started(attempt);
@@ -215,7 +215,7 @@ test("any mix of writes yields each attempt's chunks in order, with resets betwe
         step?.over();
         return checkpoint(key);
       }
-      const { first, count } = given;
+      const { first, count } = input;
       const texts = Array.from({ length: count }, (_, at) => {
         return `s${(first + at) % 2} ${key}/${attempt}/${first + at}`;
       });

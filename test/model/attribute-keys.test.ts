@@ -13,13 +13,13 @@ import {
   runsWithAttribute,
   runsWithValue,
   type SingleValue,
-} from "../../src/model/attribute.ts";
+} from "../../src/model/state/attribute.ts";
 import {
   ATTRIBUTES_MAX,
   attributeProblem,
   searchableOf,
-} from "../../src/model/attribute-checks.ts";
-import type { KeyRange } from "../../src/model/state-reader.ts";
+} from "../../src/model/state/attribute-checks.ts";
+import type { KeyRange } from "../../src/model/state/state-reader.ts";
 import { cases } from "../support/suite.ts";
 import { attribute } from "./support/commands.ts";
 
@@ -107,8 +107,8 @@ describe("attributes", () => {
   });
 
   test("of a start are limited to searchable ones, up to the maximum count", () => {
-    const given = { a: 1, "\n": 1, b: { c: 1 }, d: null, e: ["x"] };
-    expect(searchableOf(given).map(({ name }) => name)).toEqual(["a", "e"]);
+    const options = { a: 1, "\n": 1, b: { c: 1 }, d: null, e: ["x"] };
+    expect(searchableOf(options).map(({ name }) => name)).toEqual(["a", "e"]);
     const many = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`a${at}`, at]));
     expect(searchableOf(many)).toHaveLength(ATTRIBUTES_MAX);
     const long = Array<string>(16).fill("x".repeat(250));

@@ -3,8 +3,8 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import * as errors from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
-import type { Failure } from "../../src/model/command.ts";
-import { failureToWire } from "../../src/model/command.ts";
+import type { Failure } from "../../src/model/commands/command.ts";
+import { failureToWire } from "../../src/model/commands/command.ts";
 import {
   CAUSES_MAX,
   ERRORS_MAX,

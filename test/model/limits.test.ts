@@ -1,6 +1,6 @@
 // History limits, and the threshold at which a history counts as large.
 import { expect, test } from "vitest";
-import { HISTORY_LIMITS, historyLimitStatus } from "../../src/model/limits.ts";
+import { HISTORY_LIMITS, historyLimitStatus } from "../../src/model/base/limits.ts";
 
 const LIMITS = { historyEventsMax: 10, historyBytesMax: 1000 };
 

@@ -2,8 +2,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { raftwork } from "../../src/gen/raftwork.js";
-import { encodeCommand } from "../../src/model/command.ts";
-import { encodeMessage } from "../../src/model/message-writer.ts";
+import { encodeCommand } from "../../src/model/commands/command.ts";
+import { encodeMessage } from "../../src/model/wire/message-writer.ts";
 import { cases } from "../support/suite.ts";
 import { anyNumber, command } from "./support/commands.ts";
 
@@ -19,10 +19,10 @@ function expectSameBytes(wire: raftwork.Command.$Properties): void {
 
 test("encodes every command like protobufjs", () => {
   fc.assert(
-    fc.property(command, (given) => {
+    fc.property(command, (input) => {
       // A step's value has an encoder of its own, which wire-formats.test.ts covers.
-      fc.pre(given.type !== "Checkpoint" || given.outcome.type !== "value");
-      const encoded = encodeCommand(given);
+      fc.pre(input.type !== "Checkpoint" || input.outcome.type !== "value");
+      const encoded = encodeCommand(input);
       expect(hex(encoded)).toBe(
         hex(raftwork.Command.encode(raftwork.Command.decode(encoded)).finish()),
       );

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
-import { assertWellFormed, NAME_BYTES_MAX, utf8Size } from "../../src/model/names.ts";
+import { assertWellFormed, NAME_BYTES_MAX, utf8Size } from "../../src/model/base/names.ts";
 
 describe("assertWellFormed", () => {
   test.each([

@@ -9,7 +9,7 @@ import {
   type ScopeInstance,
   scopeOfKey,
   scopePath,
-} from "../../src/model/operation-key.ts";
+} from "../../src/model/base/operation-key.ts";
 
 const name = fc.oneof(
   fc.string({ unit: "grapheme", maxLength: 8 }),

@@ -87,9 +87,9 @@ describe("resolveRetryPolicy", () => {
   });
 
   test("is not affected by later changes to its input", () => {
-    const given = { nonRetryableErrors: ["A"] };
-    const policy = resolveRetryPolicy(given, "retry");
-    given.nonRetryableErrors.push("B");
+    const options = { nonRetryableErrors: ["A"] };
+    const policy = resolveRetryPolicy(options, "retry");
+    options.nonRetryableErrors.push("B");
     expect(policy.nonRetryableErrors).toEqual(["A"]);
   });
 });
@@ -131,18 +131,18 @@ describe("retryDecision", () => {
   });
 
   test("calls shouldRetry with an Error, whatever was thrown", () => {
-    const asked: [Error, number][] = [];
+    const requested: [Error, number][] = [];
     const policy: RetryPolicy = {
       shouldRetry: (error, attempt) => {
-        asked.push([error, attempt]);
+        requested.push([error, attempt]);
         return attempt < 2;
       },
     };
     expect(decide(policy, { attempt: 1, error: "text" }).type).toBe("retry");
     expect(decide(policy, { attempt: 2 })).toEqual(fails("shouldRetry"));
-    expect(asked[0]?.[0]).toBeInstanceOf(Error);
-    expect(asked[0]?.[0].message).toBe("text");
-    expect(asked.map(([, attempt]) => attempt)).toEqual([1, 2]);
+    expect(requested[0]?.[0]).toBeInstanceOf(Error);
+    expect(requested[0]?.[0].message).toBe("text");
+    expect(requested.map(([, attempt]) => attempt)).toEqual([1, 2]);
   });
 
   test("fails and reports when shouldRetry throws", () => {

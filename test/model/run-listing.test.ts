@@ -2,11 +2,8 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
-import type { Attribute } from "../../src/model/attribute.ts";
-import { keysOfAttribute } from "../../src/model/attribute.ts";
-import type { RunStatusName } from "../../src/model/history-event.ts";
-import { orderedNumber } from "../../src/model/key-parts.ts";
-import { LIST_EXAMINED_MAX } from "../../src/model/limits.ts";
+import { LIST_EXAMINED_MAX } from "../../src/model/base/limits.ts";
+import type { RunStatusName } from "../../src/model/base/names.ts";
 import {
   decodeCursor,
   encodeCursor,
@@ -16,8 +13,11 @@ import {
 } from "../../src/model/run-listing.ts";
 import type { AttributeCondition, ListedRun } from "../../src/model/run-query.ts";
 import { encodeRunRecord } from "../../src/model/run-record.ts";
-import { type RunName, runKey, statusKey } from "../../src/model/state-keys.ts";
-import type { StateRow } from "../../src/model/state-reader.ts";
+import type { Attribute } from "../../src/model/state/attribute.ts";
+import { keysOfAttribute } from "../../src/model/state/attribute.ts";
+import { orderedNumber } from "../../src/model/state/key-parts.ts";
+import { type RunName, runKey, statusKey } from "../../src/model/state/state-keys.ts";
+import type { StateRow } from "../../src/model/state/state-reader.ts";
 import { slowTest } from "../support/suite.ts";
 
 interface Row extends ListedRun {
@@ -58,7 +58,7 @@ function rowsOf(run: Row): StateRow[] {
     endSeq: 1,
     historyBytes: 1,
     cancelRequested: false,
-    parkedThrough: null,
+    suspendedThrough: null,
     retentionMs: null,
     firstSeq: 0,
     isPacked: false,
@@ -134,9 +134,9 @@ function naive(rows: readonly Row[], query: RunQuery): Row[] {
     .toSorted((one, other) => compare(place(other), place(one)));
 }
 
-function fitsId(workflowId: string, wanted: RunQuery["workflowId"]): boolean {
-  if (wanted === undefined) return true;
-  return "id" in wanted ? wanted.id === workflowId : workflowId.startsWith(wanted.prefix);
+function fitsId(workflowId: string, expected: RunQuery["workflowId"]): boolean {
+  if (expected === undefined) return true;
+  return "id" in expected ? expected.id === workflowId : workflowId.startsWith(expected.prefix);
 }
 
 /** By the values themselves, without keys. */
@@ -147,7 +147,7 @@ function fits(condition: AttributeCondition, attributes: readonly Attribute[]): 
   const same = (one: unknown, other: unknown): boolean =>
     typeof one === typeof other && String(one) === String(other);
   if ("anyOf" in condition) {
-    return condition.anyOf.some((wanted) => values.some((value) => same(value, wanted)));
+    return condition.anyOf.some((expected) => values.some((value) => same(value, expected)));
   }
   const { within } = condition;
   if ("prefix" in within) {
@@ -246,19 +246,19 @@ function runsOf(rows: readonly Row[]): Runs {
 
 describe("a listing", () => {
   test("returns every matching run once, newest first, in full pages (SEED=91)", () => {
-    const property = fc.property(fc.array(row, { maxLength: 40 }), query, (rows, asked) => {
+    const property = fc.property(fc.array(row, { maxLength: 40 }), query, (rows, requested) => {
       const runs = runsOf(rows);
-      const { runs: listed, pages } = runs.all(asked);
-      expect(listed).toEqual(naive(runs.rows, asked));
-      expect(pages).toBe(Math.max(1, Math.ceil(listed.length / asked.limit)));
+      const { runs: listed, pages } = runs.all(requested);
+      expect(listed).toEqual(naive(runs.rows, requested));
+      expect(pages).toBe(Math.max(1, Math.ceil(listed.length / requested.limit)));
     });
     fc.assert(property, { seed: 91, numRuns: 400 });
   });
 
   slowTest("omits and duplicates no run while runs end and start (SEED=92)", () => {
     const changes = fc.infiniteStream(fc.tuple(fc.nat(), fc.boolean()));
-    const given = [fc.array(row, { maxLength: 30 }), fc.integer({ min: 1, max: 4 })] as const;
-    const property = fc.property(...given, changes, (rows, limit, stream) => {
+    const input = [fc.array(row, { maxLength: 30 }), fc.integer({ min: 1, max: 4 })] as const;
+    const property = fc.property(...input, changes, (rows, limit, stream) => {
       const runs = runsOf(rows);
       const there = new Set(runs.rows.map(named));
       let made = 0;
@@ -309,9 +309,9 @@ describe("a listing", () => {
       return { ...run, status, workflowName, attributes: [] };
     });
     const runs = runsOf(rows);
-    const asked = { ...ALL, workflowName: "rare", limit: 150 };
-    const { runs: listed, pages } = runs.all(asked);
-    expect(listed).toEqual(naive(rows, asked));
+    const requested = { ...ALL, workflowName: "rare", limit: 150 };
+    const { runs: listed, pages } = runs.all(requested);
+    expect(listed).toEqual(naive(rows, requested));
     expect([listed.length, pages]).toEqual([445, 3]);
   });
 
@@ -402,10 +402,10 @@ test("a count by id prefix reads few more rows than there are matching runs", ()
     counted += 1;
     return false;
   };
-  const wanted = { ...ALL, statuses: ["completed"] as const, workflowId: { prefix: "some-" } };
+  const expected = { ...ALL, statuses: ["completed"] as const, workflowId: { prefix: "some-" } };
   const source = { find, attributesOf: () => [] };
   const search = searchRuns(null, {
-    conditions: wanted,
+    conditions: expected,
     source,
     visit: take,
     rowsMax: 1000,

@@ -2,9 +2,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { raftwork } from "../../src/gen/raftwork.js";
-import { CALL_FORMS } from "../../src/model/call-commands.ts";
-import { RUN_FORMS } from "../../src/model/run-commands.ts";
-import { decodeUsual } from "../../src/model/run-wire.ts";
+import { CALL_FORMS } from "../../src/model/commands/call-commands.ts";
+import { RUN_FORMS } from "../../src/model/commands/run-commands.ts";
+import { decodeUsual } from "../../src/model/commands/run-wire.ts";
 import { bytes16 } from "./support/commands.ts";
 
 const name = fc.string({ minLength: 1, maxLength: 200, size: "max" });

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError } from "../../src/errors/index.ts";
-import { orderedNumber } from "../../src/model/key-parts.ts";
+import { orderedNumber } from "../../src/model/state/key-parts.ts";
 import {
   allTimers,
   closedBefore,
@@ -33,8 +33,8 @@ import {
   statusRange,
   timerKey,
   timersThrough,
-} from "../../src/model/state-keys.ts";
-import type { KeyRange } from "../../src/model/state-reader.ts";
+} from "../../src/model/state/state-keys.ts";
+import type { KeyRange } from "../../src/model/state/state-reader.ts";
 import { InvariantError } from "../../src/util/assert.ts";
 import { cases } from "../support/suite.ts";
 
@@ -192,8 +192,8 @@ describe("state keys", () => {
 
   test("of a status are selected by a range of start times, below a position that is independent of the status (SEED=39)", () => {
     const bound = fc.option(number);
-    const given = [runName, number, bound, bound, fc.option(fc.tuple(runName, number))] as const;
-    const property = fc.property(...given, (run, startedAt, from, before, place) => {
+    const input = [runName, number, bound, bound, fc.option(fc.tuple(runName, number))] as const;
+    const property = fc.property(...input, (run, startedAt, from, before, place) => {
       const below =
         place === null
           ? null

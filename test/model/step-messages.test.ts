@@ -2,7 +2,6 @@
 // truncated.
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError } from "../../src/errors/index.ts";
-import { failureOf } from "../../src/model/failure.ts";
 import {
   decodeAssignmentsAnswer,
   decodeStepAssignments,
@@ -11,7 +10,8 @@ import {
   encodeStepAssignments,
   encodeStepReports,
   type ReportedEnd,
-} from "../../src/model/step-messages.ts";
+} from "../../src/model/commands/step-messages.ts";
+import { failureOf } from "../../src/model/failure.ts";
 
 const runId = new Uint8Array(16).fill(7);
 const name = { workflowId: "w", runId, key: "step:one#0", attempt: 2, offer: 9 };

@@ -2,7 +2,7 @@
 import { registerType } from "raftwork";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { isSameValue } from "../../src/api/same-value.ts";
-import { levelOfPayloads } from "../../src/model/command-levels.ts";
+import { levelOfPayloads } from "../../src/model/commands/command-levels.ts";
 import { failureOf, readFields } from "../../src/model/failure.ts";
 import {
   decodeLeniently,

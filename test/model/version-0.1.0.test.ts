@@ -2,7 +2,7 @@
 // states.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { decodeCommand, encodeCommand } from "../../src/model/command.ts";
+import { decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";
 import * as records from "../../src/model/run-record.ts";
 
 type Family = "commands" | "run" | "operation" | "request" | "head" | "machine";

@@ -5,25 +5,29 @@ import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
 import {
-  BATCH_OVERHEAD_BYTES,
-  batchMachineTime,
-  COMMAND_OVERHEAD_BYTES,
-  decodeBatch,
-  encodeBatch,
-} from "../../src/model/batch.ts";
-import { decodeCheckpoint } from "../../src/model/checkpoint-wire.ts";
-import { type Command, decodeCommand, encodeCommand } from "../../src/model/command.ts";
+  RETIRE_REQUESTS_MAX,
+  RETIRE_ROWS_MAX,
+  RETIRE_RUNS_MAX,
+} from "../../src/model/base/limits.ts";
+import { REPLAY_RULES_LEVEL } from "../../src/model/base/replay-rules.ts";
+import { decodeCheckpoint } from "../../src/model/commands/checkpoint-wire.ts";
+import { type Command, decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";
 import {
   COMMAND_LEVEL,
   COMMAND_LEVELS,
   FIELD_LEVELS,
   levelOfCommand,
   OWN_COMMAND_LEVELS,
-} from "../../src/model/command-levels.ts";
-import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "../../src/model/limits.ts";
-import { REPLAY_RULES_LEVEL } from "../../src/model/replay-rules.ts";
+} from "../../src/model/commands/command-levels.ts";
 import * as records from "../../src/model/run-record.ts";
-import { uint64 } from "../../src/model/wire.ts";
+import {
+  BATCH_OVERHEAD_BYTES,
+  batchMachineTime,
+  COMMAND_OVERHEAD_BYTES,
+  decodeBatch,
+  encodeBatch,
+} from "../../src/model/wire/batch.ts";
+import { uint64 } from "../../src/model/wire/wire.ts";
 import { cases, slowTest } from "../support/suite.ts";
 import { anyNumber, bytes16, command, failure } from "./support/commands.ts";
 
@@ -62,9 +66,9 @@ const START = {
 
 describe("commands", () => {
   slowTest("are read back from their bytes, from a Buffer and from an array (SEED=71)", () => {
-    const property = fc.property(command, (given) => {
-      const encoded = encodeCommand(given);
-      expect(decodeCommand(plainBytes(encoded), at)).toEqual(given);
+    const property = fc.property(command, (input) => {
+      const encoded = encodeCommand(input);
+      expect(decodeCommand(plainBytes(encoded), at)).toEqual(input);
       expect(encodeCommand(decodeCommand(Buffer.from(encoded), at))).toEqual(encoded);
     });
     fc.assert(property, { seed: 71, numRuns: cases(2000) });
@@ -75,10 +79,10 @@ describe("commands", () => {
     const payload = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), largePayload);
     const took = fc.option(fc.integer({ min: 1, max: 2 ** 40 }), { nil: undefined });
     const ref = fc.record({ workflowId: name, runId: bytes16, key: name });
-    const property = fc.property(ref, payload, took, (given, value, tookMs) => {
+    const property = fc.property(ref, payload, took, (input, value, tookMs) => {
       const outcome = { type: "value", payload: value } as const;
-      const encoded = encodeCommand({ type: "Checkpoint", ...given, outcome, tookMs });
-      const wire = { checkpoint: { ...given, value, tookMs: tookMs ?? null } };
+      const encoded = encodeCommand({ type: "Checkpoint", ...input, outcome, tookMs });
+      const wire = { checkpoint: { ...input, value, tookMs: tookMs ?? null } };
       expect(Buffer.compare(encoded, raftwork.Command.encode(wire).finish())).toBe(0);
     });
     fc.assert(property, { seed: 70, numRuns: cases(500) });
@@ -137,14 +141,14 @@ describe("commands", () => {
   });
 
   test("are decoded despite fields that a newer version has added (SEED=79)", () => {
-    const property = fc.property(command, fc.boolean(), (given, isFirst) => {
+    const property = fc.property(command, fc.boolean(), (input, isFirst) => {
       const added = raftwork.Command.encode({})
         .uint32((99 << 3) | 2)
         .string("new")
         .finish();
-      const own = encodeCommand(given);
+      const own = encodeCommand(input);
       const both = Buffer.concat(isFirst ? [added, own] : [own, added]);
-      expect(decodeCommand(plainBytes(both), at)).toEqual(given);
+      expect(decodeCommand(plainBytes(both), at)).toEqual(input);
     });
     fc.assert(property, { seed: 79, numRuns: cases(500) });
   });
@@ -159,8 +163,8 @@ describe("commands", () => {
   test("have a unique number, and the level that introduced them", () => {
     const numbers = fc
       .sample(command, { seed: 80, numRuns: Math.max(500, cases(1500)) })
-      .map((given) => {
-        const [tag = 0, more = 0] = encodeCommand(given);
+      .map((input) => {
+        const [tag = 0, more = 0] = encodeCommand(input);
         return (tag >= 0x80 ? tag - 0x80 + more * 0x80 : tag) >> 3;
       });
     const found = [...new Set(numbers)].toSorted((one, other) => one - other);
@@ -186,8 +190,8 @@ describe("commands", () => {
       historyEventsMax: 5,
       historyBytesMax: 0,
     } as const;
-    const levelOf = (given: Command): number =>
-      levelOfCommand(encodeCommand(given), OWN_COMMAND_LEVELS);
+    const levelOf = (input: Command): number =>
+      levelOfCommand(encodeCommand(input), OWN_COMMAND_LEVELS);
     expect(levelOf(signal)).toBe(1);
     expect(levelOf({ ...signal, keepId: true })).toBe(2);
     expect(levelOf({ ...signal, workflowName: "order" })).toBe(2);
@@ -383,7 +387,7 @@ describe("records", () => {
     workflowVersion: fc.nat({ max: 0xffffffff }),
     startedAt: anyNumber,
     cancelRequested: fc.boolean(),
-    parkedThrough: fc.option(anyNumber),
+    suspendedThrough: fc.option(anyNumber),
     pauseSeq: fc.option(anyNumber),
     retentionMs: fc.option(anyNumber.filter((number) => number > 0)),
     flags: fc.nat({ max: 31 }),
@@ -432,7 +436,12 @@ describe("records", () => {
   const request: fc.Arbitrary<records.RequestRecord> = fc
     .record({
       machineTime: anyNumber,
-      kind: fc.constantFrom<records.RequestKind>("start", "signal", "cancel", "terminate"),
+      kind: fc.constantFrom<records.RequestRecord["kind"]>(
+        "start",
+        "signal",
+        "cancel",
+        "terminate",
+      ),
       outcome: fc.constantFrom<records.RequestRecord["outcome"]>(
         "started",
         "existing",
@@ -487,25 +496,25 @@ describe("records", () => {
   });
 
   test("of history decode to their event (SEED=77)", () => {
-    const property = fc.property(command, anyNumber, anyNumber, (given: Command, time, seq) => {
-      const record = { machineTime: time, command: encodeCommand(given), historyBytes: 7 };
+    const property = fc.property(command, anyNumber, anyNumber, (input: Command, time, seq) => {
+      const record = { machineTime: time, command: encodeCommand(input), historyBytes: 7 };
       const event = records.decodeRunEvent(seq, records.encodeHistoryRecord(record), at);
-      expect(event).toEqual({ seq, machineTime: time, historyBytes: 7, command: given });
+      expect(event).toEqual({ seq, machineTime: time, historyBytes: 7, command: input });
     });
     fc.assert(property, { seed: 77, numRuns: cases(500) });
   });
 
   test("of whole histories decode to all events, or to the last one alone (SEED=79)", () => {
     const events = fc.array(fc.tuple(command, anyNumber), { minLength: 1, maxLength: 70 });
-    const property = fc.property(events, fc.nat({ max: 1000 }), (given, before) => {
-      const rows = given.map(([one, machineTime], historyBytes) =>
+    const property = fc.property(events, fc.nat({ max: 1000 }), (input, before) => {
+      const rows = input.map(([one, machineTime], historyBytes) =>
         records.encodeHistoryRecord({ machineTime, command: encodeCommand(one), historyBytes }),
       );
       const packed = records.packHistory(rows);
       const generated = raftwork.PackedHistory.encode({ records: rows }).finish();
       expect(Buffer.from(packed).equals(generated)).toBe(true);
-      const lastSeq = before + given.length - 1;
-      const expected = given.map(([one, machineTime], place) => {
+      const lastSeq = before + input.length - 1;
+      const expected = input.map(([one, machineTime], place) => {
         return { seq: before + place, machineTime, historyBytes: place, command: one };
       });
       expect(records.decodeRunEvents(lastSeq, packed, at)).toEqual(expected);
@@ -515,10 +524,10 @@ describe("records", () => {
   });
 
   test("of one event are a history of that event", () => {
-    const given: Command = { type: "MemberLeave", nodeId: "n", replicaId: 3 };
-    const record = { machineTime: 5, command: encodeCommand(given), historyBytes: 7 };
+    const input: Command = { type: "MemberLeave", nodeId: "n", replicaId: 3 };
+    const record = { machineTime: 5, command: encodeCommand(input), historyBytes: 7 };
     const row = records.encodeHistoryRecord(record);
-    const event = { seq: 4, machineTime: 5, historyBytes: 7, command: given };
+    const event = { seq: 4, machineTime: 5, historyBytes: 7, command: input };
     expect(records.decodeRunEvents(4, row, at)).toEqual([event]);
     expect(records.decodeLastEvent(4, row, at)).toEqual(event);
   });

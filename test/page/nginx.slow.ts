@@ -12,7 +12,7 @@ import { defineWorkflow } from "raftwork";
 import { connect } from "raftwork/client";
 import type { ServeOptions } from "raftwork/server";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { newToken } from "../../src/server/tokens.ts";
+import { newToken } from "../../src/server/access/tokens.ts";
 import { root } from "../examples/programs.ts";
 import { openServed } from "../server/support/served.ts";
 import { suiteDirectory } from "../support/directories.ts";

@@ -261,7 +261,7 @@ describe("statements", () => {
     });
     await open(url, "a", {}, { workflows: [paying] });
     await (await open(url, "b", {}, { workflows: [paying] })).runWorkflow(paying, undefined);
-    const count = (wanted: string) => spans().filter(({ name }) => name === wanted).length;
+    const count = (expected: string) => spans().filter(({ name }) => name === expected).length;
     expect([count("pg of the log"), count("pg select 'own'")]).toEqual([0, 2]);
   });
 });

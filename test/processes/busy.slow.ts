@@ -115,7 +115,7 @@ test("a turn that never returns, on all nodes at once, is blocked after the rest
   }
   await Promise.all(NODE_IDS.map((nodeId) => cluster.kill(nodeId)));
   // What the thread that watches has told on stderr.
-  for (const said of cluster.wrong) expect(said).toContain("busy");
+  for (const output of cluster.wrong) expect(output).toContain("busy");
   cluster.wrong.splice(0);
   const blocked = cluster.marked(
     (_, workflowId, name) => workflowId === "busy" && name === "blocked",

@@ -56,14 +56,14 @@ test("nodes that listen on all interfaces find each other at their listed addres
 test("an unresponsive name server does not block the program's own lookups", async () => {
   const network = openNetwork(1);
   if (network === null) {
-    let begun = 0;
+    let started = 0;
     const lookups = new HostLookups(() => {
-      begun += 1;
+      started += 1;
       return new Promise(() => {});
     });
     for (const host of ["b", "c", "b", "c"]) void lookups.addressesOf(host);
     await new Promise((resolve) => setImmediate(resolve));
-    expect(begun).toBe(1);
+    expect(started).toBe(1);
     return;
   }
   onTestFinished(() => {

@@ -81,8 +81,8 @@ fullTest(
   async () => {
     await using cluster = await ProcessCluster.open({ options: OPTIONS });
     await checkStart(cluster);
-    const outage = async (nodeId: string, begin: () => unknown, end: () => unknown) => {
-      await begin();
+    const outage = async (nodeId: string, start: () => unknown, end: () => unknown) => {
+      await start();
       await othersEmit(cluster, nodeId, [`nodeUnreachable ${nodeId} gpu,eu`]);
       await end();
       await othersEmit(cluster, nodeId, [`nodeReachable ${nodeId} gpu,eu`]);

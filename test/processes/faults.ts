@@ -16,7 +16,7 @@ interface On<T extends string> {
 
 /** One thing that goes wrong. */
 export type Fault =
-  /** The process dies, and its next life begins after a while. */
+  /** The process dies, and its next boot begins after a while. */
   | On<"kill">
   /** All processes die at once. */
   | On<"powerCut">

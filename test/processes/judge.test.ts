@@ -7,8 +7,8 @@ import type { OutsideLine, PlainEvent, StartDetails } from "./protocol.ts";
 const RUN = "n1.1-1-7-3";
 const KEY = "step:s0#0";
 
-function start(life: string, details: Partial<StartDetails>, key: string = KEY): OutsideLine {
-  const all = { attempt: 1, term: 2, value: `${life}.1`, notBeforeMs: 100, ...details };
+function start(boot: string, details: Partial<StartDetails>, key: string = KEY): OutsideLine {
+  const all = { attempt: 1, term: 2, value: `${boot}.1`, notBeforeMs: 100, ...details };
   return ["start", RUN, key, all];
 }
 
@@ -57,8 +57,8 @@ interface Change {
 
 function verdictOf({ lines = {}, events = EVENTS, status = "completed" }: Change) {
   const outside = new Map(Object.entries(TRUE_LINES));
-  for (const [life, more] of Object.entries(lines)) {
-    outside.set(life, [...(outside.get(life) ?? []), ...more]);
+  for (const [boot, more] of Object.entries(lines)) {
+    outside.set(boot, [...(outside.get(boot) ?? []), ...more]);
   }
   return judge({ outside, runs: [{ workflowId: RUN, status, events }] });
 }

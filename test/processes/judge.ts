@@ -35,7 +35,7 @@ export interface Verdict {
 }
 
 interface Start extends StartDetails {
-  readonly life: string;
+  readonly boot: string;
   readonly workflowId: string;
   /** Workflow id and operation key. */
   readonly step: string;
@@ -78,7 +78,7 @@ class Trial {
   readonly #starts: readonly Start[];
   readonly #startOf: ReadonlyMap<string, Start>;
   /** When each term is known to have had its leader. */
-  readonly #ledAt = new Map<number, { readonly life: string; readonly atMs: number }>();
+  readonly #ledAt = new Map<number, { readonly boot: string; readonly atMs: number }>();
   #acknowledged = 0;
 
   constructor(evidence: Evidence) {
@@ -88,8 +88,8 @@ class Trial {
     );
     this.#starts = startsOf(evidence.outside);
     this.#startOf = new Map(this.#starts.map((start) => [start.value, start]));
-    for (const [life, lines] of evidence.outside) {
-      for (const line of lines) if (line[0] === "leads") this.#leads(life, line[1], line[2]);
+    for (const [boot, lines] of evidence.outside) {
+      for (const line of lines) if (line[0] === "leads") this.#leads(boot, line[1], line[2]);
     }
   }
 
@@ -119,12 +119,12 @@ class Trial {
 
   /** Everything that was acknowledged is committed. */
   wordsAreCommitted(): void {
-    for (const [life, lines] of this.#evidence.outside) {
+    for (const [boot, lines] of this.#evidence.outside) {
       for (const line of lines) {
         const isTrue = this.#isCommitted(line);
         if (isTrue === null) continue;
         this.#acknowledged += 1;
-        if (!isTrue) this.#violations.push(`${life}: not committed: ${JSON.stringify(line)}`);
+        if (!isTrue) this.#violations.push(`${boot}: not committed: ${JSON.stringify(line)}`);
       }
     }
     // What is committed has happened.
@@ -152,17 +152,17 @@ class Trial {
 
   // ---- rules
 
-  #leads(life: string, term: number, atMs: number): void {
+  #leads(boot: string, term: number, atMs: number): void {
     const before = this.#ledAt.get(term);
-    if (before !== undefined && before.life !== life) {
-      this.#violations.push(`term ${term} is led by ${before.life} and by ${life}`);
+    if (before !== undefined && before.boot !== boot) {
+      this.#violations.push(`term ${term} is led by ${before.boot} and by ${boot}`);
     }
-    if (before === undefined || before.atMs > atMs) this.#ledAt.set(term, { life, atMs });
+    if (before === undefined || before.atMs > atMs) this.#ledAt.set(term, { boot, atMs });
   }
 
   /** A node that has applied a step's checkpoint never starts it again. */
   #notAfterApplied(): void {
-    for (const [life, lines] of this.#evidence.outside) {
+    for (const [boot, lines] of this.#evidence.outside) {
       const applied = new Set<string>();
       for (const line of lines) {
         if (line[0] !== "applied" && line[0] !== "start") continue;
@@ -170,7 +170,7 @@ class Trial {
         const step = `${workflowId} ${key}`;
         if (type === "applied") applied.add(step);
         else if (applied.has(step)) {
-          this.#violations.push(`${life} started ${step} after it had applied its checkpoint`);
+          this.#violations.push(`${boot} started ${step} after it had applied its checkpoint`);
         }
       }
     }
@@ -182,15 +182,15 @@ class Trial {
     const newest = new Map<string, Start>();
     const seen = new Set<string>();
     for (const start of starts) {
-      const { step, term, attempt, life } = start;
+      const { step, term, attempt, boot } = start;
       const name = `attempt ${attempt} of ${step} in term ${term}`;
-      if (seen.has(name)) this.#violations.push(`${life} started ${name}, not for the first time`);
+      if (seen.has(name)) this.#violations.push(`${boot} started ${name}, not for the first time`);
       seen.add(name);
       const before = newest.get(step);
       const least = (before?.attempt ?? 0) + (this.#hasFailed(start, attempt - 1) ? 0 : 1);
       if (before !== undefined && before.term < term && attempt < least) {
         this.#violations.push(
-          `${life} started ${name}, after attempt ${before.attempt} in term ${before.term}`,
+          `${boot} started ${name}, after attempt ${before.attempt} in term ${before.term}`,
         );
       }
       if (before === undefined || before.attempt <= attempt) newest.set(step, start);
@@ -205,7 +205,7 @@ class Trial {
 
   /** No later leader starts a step whose checkpoint is there: that of a value was appended in the term of its execution (G4). */
   #notInALaterTerm(): void {
-    for (const { step, term, life, workflowId } of this.#starts) {
+    for (const { step, term, boot, workflowId } of this.#starts) {
       const key = step.slice(workflowId.length + 1);
       const outcome = this.#committed.get(workflowId)?.outcomes.get(key);
       if (outcome === undefined) {
@@ -215,7 +215,7 @@ class Trial {
       const done = this.#startOf.get(valueOf(outcome));
       if (done !== undefined && term > done.term) {
         this.#violations.push(
-          `${life} started ${step} in term ${term}; its checkpoint is of term ${done.term}`,
+          `${boot} started ${step} in term ${term}; its checkpoint is of term ${done.term}`,
         );
       }
     }
@@ -233,18 +233,18 @@ class Trial {
       }
     }
     const elections = [...this.#ledAt].sort(([one], [other]) => one - other);
-    for (const { step, term, life, notBeforeMs } of this.#starts) {
+    for (const { step, term, boot, notBeforeMs } of this.#starts) {
       const [next, led] = elections.find(([later]) => later > term) ?? [0, null];
       const lateMs = notBeforeMs - ELECTION_TIMEOUT_MS;
       if (led !== null && lateMs > led.atMs) {
         this.#violations.push(
-          `${life} started ${step} in term ${term}, ${notBeforeMs - led.atMs} ms after ${led.life} led in term ${next}`,
+          `${boot} started ${step} in term ${term}, ${notBeforeMs - led.atMs} ms after ${led.boot} led in term ${next}`,
         );
       }
       const appliedMs = appliedAt.get(step);
       if (appliedMs !== undefined && lateMs > appliedMs) {
         this.#violations.push(
-          `${life} started ${step} ${notBeforeMs - appliedMs} ms after its checkpoint was applied`,
+          `${boot} started ${step} ${notBeforeMs - appliedMs} ms after its checkpoint was applied`,
         );
       }
     }
@@ -284,11 +284,11 @@ function valueOf(text: string): string {
 
 function startsOf(outside: Evidence["outside"]): Start[] {
   const starts: Start[] = [];
-  for (const [life, lines] of outside) {
+  for (const [boot, lines] of outside) {
     for (const line of lines) {
       if (line[0] !== "start") continue;
       const [, workflowId, key, details] = line;
-      starts.push({ life, workflowId, step: `${workflowId} ${key}`, ...details });
+      starts.push({ boot, workflowId, step: `${workflowId} ${key}`, ...details });
     }
   }
   return starts;

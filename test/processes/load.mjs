@@ -1,10 +1,10 @@
 // @ts-check
 /**
  * Random runs, one after the other in some lines, each of them accompanied: it is given the signals that it waits for, under ids that are
- * the same in every life, and is seen to its end.
+ * the same in every boot, and is seen to its end.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { diceOf, signalsOf } from "../support/random-program.mjs";
+import { seededRandom, signalsOf } from "../support/random-program.mjs";
 
 const OPERATIONS_MAX = 14;
 /** Who was refused waits so long. */
@@ -17,7 +17,7 @@ export class Load {
   #program;
   #outside;
   #nodeId;
-  #life;
+  #boot;
   #isEnding = false;
   #runs = 0;
   /** @type {Promise<void>[]} */
@@ -31,25 +31,25 @@ export class Load {
    * @param {string} parts.nodeId
    * @param {string} parts.life
    */
-  constructor({ runtime, program, outside, nodeId, life }) {
+  constructor({ runtime, program, outside, nodeId, boot }) {
     this.#runtime = runtime;
     this.#program = program;
     this.#outside = outside;
     this.#nodeId = nodeId;
-    this.#life = life;
+    this.#boot = boot;
   }
 
   /** @param {{ lines: number, seed: number }} options */
   async begin({ lines, seed }) {
     for (const workflowId of await this.#unended()) this.#lines.push(this.#accompany(workflowId));
-    const dice = diceOf(seed);
-    for (let line = 0; line < lines; line += 1) this.#lines.push(this.#startAll(dice));
+    const random = seededRandom(seed);
+    for (let line = 0; line < lines; line += 1) this.#lines.push(this.#startAll(random));
   }
 
   async end() {
     this.#isEnding = true;
     await Promise.all(this.#lines);
-    // A start of an earlier life may have arrived after this one had looked.
+    // A start of an earlier boot may have arrived after this one had looked.
     for (;;) {
       const left = await this.#unended();
       if (left.length === 0) return;
@@ -67,10 +67,10 @@ export class Load {
   }
 
   /** @param {(limit: number) => number} dice */
-  async #startAll(dice) {
+  async #startAll(random) {
     while (!this.#isEnding) {
       this.#runs += 1;
-      const workflowId = `${this.#life}-${this.#runs}-${dice(2 ** 31)}-${1 + dice(OPERATIONS_MAX)}`;
+      const workflowId = `${this.#boot}-${this.#runs}-${random(2 ** 31)}-${1 + random(OPERATIONS_MAX)}`;
       await again(() => this.#runtime.startWorkflow(this.#program, undefined, { workflowId }));
       this.#outside.write("started", workflowId);
       await this.#accompany(workflowId);

@@ -53,11 +53,11 @@ function others(nodeId: string): string[] {
 async function bringToLead(
   cluster: ProcessCluster,
   nodeIds: string[],
-  wanted: string,
+  expected: string,
 ): Promise<void> {
   for (;;) {
     const leader = await cluster.whole(nodeIds);
-    if (leader === wanted) return;
+    if (leader === expected) return;
     cluster.node(leader).pause();
     await cluster.leader(nodeIds.filter((one) => one !== leader));
     cluster.node(leader).resume();

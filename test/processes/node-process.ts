@@ -14,7 +14,7 @@ process.once("exit", () => {
 /** One life of a node. */
 export class NodeProcess {
   readonly nodeId: string;
-  readonly life: string;
+  readonly boot: string;
   readonly #child: ChildProcess;
   readonly #waiting = new Map<number, { resolve(value: unknown): void; reject(e: Error): void }>();
   readonly #exit: Promise<unknown>;
@@ -24,9 +24,9 @@ export class NodeProcess {
   /** Starts it. `onNews` hears what it tells; also that it ended although nobody wanted that. */
   constructor(plan: NodePlan, onNews: (news: NodeNews) => void) {
     this.nodeId = plan.nodeId;
-    this.life = plan.life;
+    this.boot = plan.boot;
     // Every other life of a node has its Raft host in a thread of its own.
-    const raftHost = /[13579]$/.test(plan.life) ? "thread" : "inline";
+    const raftHost = /[13579]$/.test(plan.boot) ? "thread" : "inline";
     const child = fork(CHILD, [JSON.stringify(plan)], {
       execArgv: [],
       env: { ...process.env, RAFTWORK_RAFT_HOST: raftHost },
@@ -124,7 +124,7 @@ export class NodeProcess {
   }
 
   #gone(): Error {
-    return new Error(`${this.life} is gone`);
+    return new Error(`${this.boot} is gone`);
   }
 
   #onMessage(message: NodeMessage, onNews: (news: NodeNews) => void): void {
@@ -135,6 +135,6 @@ export class NodeProcess {
     const waiting = this.#waiting.get(message.id);
     this.#waiting.delete(message.id);
     if (message.type === "answer") waiting?.resolve(message.value);
-    else waiting?.reject(new Error(`${this.life}: ${message.text}`));
+    else waiting?.reject(new Error(`${this.boot}: ${message.text}`));
   }
 }

@@ -13,19 +13,19 @@ const GROUP = 50;
 
 /** @type {import("./protocol.ts").NodePlan} */
 const plan = JSON.parse(process.argv[2] ?? "");
-const { nodeId, life, outsidePath, port, addresses } = plan;
+const { nodeId, boot, outsidePath, port, addresses } = plan;
 
 /** @param {import("./protocol.ts").NodeMessage} message */
 function send(message) {
   if (process.connected) process.send?.(message);
 }
 /** @param {import("./protocol.ts").NodeNews} news */
-function tell(news) {
+function report(news) {
   send({ type: "news", news });
 }
 /** @param {string} text */
 function wrong(text) {
-  tell({ type: "wrong", text });
+  report({ type: "wrong", text });
 }
 
 process.once("disconnect", () => process.exit(1));
@@ -34,7 +34,7 @@ routeProcess({
   nodeId,
   port,
   addresses,
-  listening: (bound) => tell({ type: "listening", port: bound }),
+  listening: (bound) => report({ type: "listening", port: bound }),
 });
 // The package must not be loaded before its connections are routed.
 const { again, callAtOnce, Load } = await import("./load.mjs");
@@ -42,17 +42,17 @@ const { openForTest } = await import("./open.mjs");
 const { addGraphs } = await import("./graph-nodes.mjs");
 const { makeWorkflows } = await import("./workflows.mjs");
 
-const outside = new Outside(outsidePath, life);
+const outside = new Outside(outsidePath, boot);
 const workflows = makeWorkflows({
   outside,
-  life,
-  mark: (workflowId, name) => tell({ type: "mark", workflowId, name }),
+  boot,
+  mark: (workflowId, name) => report({ type: "mark", workflowId, name }),
 });
 const { runtime, appliedIndex } = await openForTest(plan, {
   workflows: Object.values(workflows),
   wrong,
 });
-const load = new Load({ runtime, program: workflows.program, outside, nodeId, life });
+const load = new Load({ runtime, program: workflows.program, outside, nodeId, boot });
 
 const { events, cluster } = runtime;
 events.on("fatal", ({ error }) => wrong(`fatal: ${error.stack ?? error.message}`));
@@ -101,7 +101,7 @@ runtime.registerCommandHandler("sender", (_params, { senderNodeId }) => senderNo
 
 /** @param {string} workflowId */
 async function retry(workflowId) {
-  tell({ type: "mark", workflowId, name: "blocked" });
+  report({ type: "mark", workflowId, name: "blocked" });
   await again(() => runtime.getRun(workflowId).retry());
 }
 
@@ -264,4 +264,4 @@ async function answer({ id, call, args }) {
 process.on("message", (/** @type {import("./protocol.ts").NodeQuestion} */ question) => {
   void answer(question);
 });
-tell({ type: "open" });
+report({ type: "open" });

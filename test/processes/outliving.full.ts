@@ -104,10 +104,10 @@ test.each(ABSENCES)(
     const leader = await cluster.leader();
     const others = NODE_IDS.filter((nodeId) => nodeId !== leader);
     const client = cluster.node(others[0] ?? "");
-    let begun = 0;
+    let started = 0;
     const allBegun = cluster.marked((_nodeId, _run, name) => {
-      if (name.startsWith("began ")) begun += 1;
-      return begun === STEPS;
+      if (name.startsWith("began ")) started += 1;
+      return started === STEPS;
     });
     const latch = cluster.latch();
     await client.insist("start", "away", "run", {

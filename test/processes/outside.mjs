@@ -21,13 +21,13 @@ export function watchClock() {
 
 export class Outside {
   #file;
-  #life;
+  #boot;
   #effects = 0;
 
   /** @param {string} path @param {string} life */
-  constructor(path, life) {
+  constructor(path, boot) {
     this.#file = openSync(path, "a");
-    this.#life = life;
+    this.#boot = boot;
   }
 
   /** @param {import("./protocol.ts").OutsideLine} line */
@@ -44,7 +44,7 @@ export class Outside {
    */
   perform({ attempt, fencingToken }, key, workflowId) {
     this.#effects += 1;
-    const value = `${this.#life}.${this.#effects}`;
+    const value = `${this.#boot}.${this.#effects}`;
     const { term } = fencingToken;
     this.write("start", workflowId, key, {
       attempt,

@@ -55,7 +55,7 @@ export class ProcessCluster implements AsyncDisposable {
   readonly #nodeIds: readonly string[];
   readonly #addresses: ReadonlyMap<string, string>;
   readonly #nodes = new Map<string, NodeProcess>();
-  readonly #lives = new Map<string, number>();
+  readonly #boots = new Map<string, number>();
   readonly #onMark = new Set<MarkListener>();
 
   private constructor(
@@ -115,16 +115,16 @@ export class ProcessCluster implements AsyncDisposable {
    * @throws {Error} when it ends before.
    */
   async start(nodeId: string): Promise<void> {
-    const life = (this.#lives.get(nodeId) ?? 0) + 1;
-    this.#lives.set(nodeId, life);
-    const name = `${nodeId}.${life}`;
+    const boot = (this.#boots.get(nodeId) ?? 0) + 1;
+    this.#boots.set(nodeId, boot);
+    const name = `${nodeId}.${boot}`;
     const isLater = !this.#nodeIds.includes(nodeId);
     const nodes = this.#nodeIds.map((id) => ({ nodeId: id, address: this.#addressOf(id) }));
     await new Promise<void>((resolve, reject) => {
       const node = new NodeProcess(
         {
           nodeId,
-          life: name,
+          boot: name,
           dataDir: this.dataDir(nodeId),
           outsidePath: join(this.directory, "outside", name),
           port: this.switchboard.port,
@@ -154,7 +154,7 @@ export class ProcessCluster implements AsyncDisposable {
 
   /** A node whose process is dead loses everything that it had. */
   wipe(nodeId: string): void {
-    if (this.node(nodeId).isAlive) throw new Error(`${nodeId} lives`);
+    if (this.node(nodeId).isAlive) throw new Error(`${nodeId} boots`);
     rmSync(this.dataDir(nodeId), { recursive: true });
   }
 
@@ -228,16 +228,16 @@ export class ProcessCluster implements AsyncDisposable {
     return { path, open: () => writeFileSync(path, "") };
   }
 
-  /** What each life has left outside, in its own order. */
+  /** What each boot has left outside, in its own order. */
   outside(): ReadonlyMap<string, readonly OutsideLine[]> {
     const directory = join(this.directory, "outside");
     return new Map(
-      readdirSync(directory).map((life) => {
-        const lines = wholeLines(readFileSync(join(directory, life)))
+      readdirSync(directory).map((boot) => {
+        const lines = wholeLines(readFileSync(join(directory, boot)))
           .toString()
           .split("\n");
-        if (lines.pop() !== "") throw new Error(`the file of ${life} ends within a line`);
-        return [life, lines.map((line) => JSON.parse(line) as OutsideLine)];
+        if (lines.pop() !== "") throw new Error(`the file of ${boot} ends within a line`);
+        return [boot, lines.map((line) => JSON.parse(line) as OutsideLine)];
       }),
     );
   }
@@ -265,10 +265,10 @@ export class ProcessCluster implements AsyncDisposable {
     return address;
   }
 
-  #heard(life: string, news: NodeNews): void {
-    if (news.type === "wrong") this.wrong.push(`${life}: ${news.text}`);
+  #heard(boot: string, news: NodeNews): void {
+    if (news.type === "wrong") this.wrong.push(`${boot}: ${news.text}`);
     if (news.type !== "mark") return;
-    const nodeId = life.slice(0, life.lastIndexOf("."));
+    const nodeId = boot.slice(0, boot.lastIndexOf("."));
     for (const listener of this.#onMark) listener(nodeId, news.workflowId, news.name);
   }
 

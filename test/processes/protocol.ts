@@ -5,7 +5,7 @@ import type { AnyNextNode, ClusterInfo, GraphExecution } from "raftwork";
 export interface NodePlan {
   readonly nodeId: string;
   /** Different for each process: `n1.3` is the third life of a node. */
-  readonly life: string;
+  readonly boot: string;
   readonly dataDir: string;
   /** What happens in this process is written here, see {@link OutsideLine}. */
   readonly outsidePath: string;
@@ -111,7 +111,7 @@ export interface NodeCalls extends GraphCalls {
   runs(): Promise<PlainRun[]>;
   /** Over all runs with their histories. */
   digest(): Promise<{ readonly runs: number; readonly digest: string }>;
-  /** Starts random runs, so many at a time, until `endLoad`; those of earlier lives of this node are seen to their ends too. */
+  /** Starts random runs, so many at a time, until `endLoad`; those of earlier boots of this node are seen to their ends too. */
   beginLoad(options: { readonly lines: number; readonly seed: number }): Promise<void>;
   /** Starts no more, and waits for the ends of those that it has started. */
   endLoad(): Promise<void>;

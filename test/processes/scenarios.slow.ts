@@ -44,7 +44,7 @@ test("scenario 3: a run that was started through one node is found through the o
   const made = new Set<unknown>();
   for (const started of NODE_IDS) {
     const results = await Promise.all(
-      NODE_IDS.map((asked) => cluster.node(asked).insist("resultOf", `by ${started}`)),
+      NODE_IDS.map((requested) => cluster.node(requested).insist("resultOf", `by ${started}`)),
     );
     expect(results[0]).toHaveLength(input.count);
     expect(results).toEqual([results[0], results[0], results[0]]);
@@ -146,13 +146,13 @@ test("scenario 128: a hundred runs resume when their leader is killed; only unac
   await using cluster = await ProcessCluster.open();
   const { follower } = await followerOf(cluster);
   const runs = Array.from({ length: 100 }, (_, at) => `run ${at}`);
-  const begun = marks(cluster, 450);
+  const started = marks(cluster, 450);
   await Promise.all(
     runs.map((run) =>
       cluster.node(follower).insist("start", "steps", run, { count: 10, lastsMs: 40 }),
     ),
   );
-  await begun;
+  await started;
   const leader = await cluster.leader();
   const client = cluster.node(others(leader)[0] ?? "");
   await cluster.kill(leader);
@@ -171,7 +171,7 @@ test("scenario 128: a hundred runs resume when their leader is killed; only unac
 test("scenario 132: nothing acknowledged is lost when all processes are killed at once", async () => {
   await using cluster = await ProcessCluster.open();
   const runs = Array.from({ length: 30 }, (_, at) => `run ${at}`);
-  const begun = marks(cluster, 100);
+  const started = marks(cluster, 100);
   await Promise.all(
     runs.map((run, at) =>
       cluster
@@ -179,7 +179,7 @@ test("scenario 132: nothing acknowledged is lost when all processes are killed a
         .insist("start", "steps", run, { count: 12, lastsMs: 20 }),
     ),
   );
-  await begun;
+  await started;
   for (let cut = 0; cut < 2; cut += 1) {
     const again = marks(cluster, 100);
     await Promise.all(NODE_IDS.map((nodeId) => cluster.kill(nodeId)));

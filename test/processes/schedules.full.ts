@@ -42,8 +42,8 @@ test(`each second has one run while the leader is killed ${KILLS} times`, async 
   await cluster.compare();
   // Lists leave out the schedule's own run, and so do `runs`.
   const outside = new Map(
-    [...cluster.outside()].map(([life, lines]) => [
-      life,
+    [...cluster.outside()].map(([boot, lines]) => [
+      boot,
       lines.filter(([, workflowId]) => workflowId !== "schedule:second"),
     ]),
   );

@@ -13,7 +13,7 @@ test.each(["leader", "writer"])("a stream is complete when the %s is killed", as
   await cluster.workersReady();
   const leader = await cluster.leader();
   let writer = "";
-  const begun = cluster.marked((nodeId, _, name) => {
+  const started = cluster.marked((nodeId, _, name) => {
     if (name === "writes") writer = nodeId;
     return name === "writes";
   });
@@ -21,7 +21,7 @@ test.each(["leader", "writer"])("a stream is complete when the %s is killed", as
   const halfWritten = cluster.marked((_, __, name) => name === "half written");
   const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
   await cluster.node(client).insist("start", "writes", "run", INPUT);
-  await begun;
+  await started;
   expect(writer).not.toBe(leader);
   const killed = role === "leader" ? leader : writer;
   const readers = NODE_IDS.filter((nodeId) => nodeId !== killed);

@@ -44,9 +44,9 @@ async function refused(board: Switchboard): Promise<void> {
 
 /** Says something and hears it again. */
 async function echoed(socket: Socket, text: string): Promise<void> {
-  const heard = once(socket, "data");
+  const received = once(socket, "data");
   socket.write(text);
-  expect(await heard).toEqual([text]);
+  expect(await received).toEqual([text]);
 }
 
 test("data sent over an open link arrives, without the header line that names both ends", async () => {
@@ -64,17 +64,17 @@ test.each([
     const socket = dial();
     await echoed(socket, "before");
     board.set(from, to, { type: "held" });
-    let heard = "";
+    let received = "";
     socket.on("data", (text: string) => {
-      heard += text;
+      received += text;
     });
     socket.write("held");
     await refused(board);
-    expect(heard).toBe("");
+    expect(received).toBe("");
     const arrived = once(socket, "data");
     board.heal();
     await arrived;
-    expect(heard).toBe("held");
+    expect(received).toBe("held");
   },
 );
 
@@ -86,12 +86,12 @@ test("a connection over a held link is established when it heals", async () => {
     accepted += 1;
   });
   const socket = dial();
-  const heard = once(socket, "data");
+  const received = once(socket, "data");
   socket.write("patience");
   await refused(board);
   expect(accepted).toBe(0);
   board.heal();
-  expect(await heard).toEqual(["patience"]);
+  expect(await received).toEqual(["patience"]);
 });
 
 test("neither end of a held link notices that the other one is gone", async () => {
@@ -127,13 +127,13 @@ test("a slow link delays data, and keeps its order", async () => {
   await echoed(socket, "before");
   board.set("a", "b", { type: "open", delayMs: DELAY_MS });
   const from = performance.now();
-  let heard = "";
+  let received = "";
   socket.on("data", (text: string) => {
-    heard += text;
+    received += text;
   });
   for (const word of ["one ", "two ", "three"]) socket.write(word);
-  while (heard.length < 13) await once(socket, "data");
-  expect(heard).toBe("one two three");
+  while (received.length < 13) await once(socket, "data");
+  expect(received).toBe("one two three");
   expect(performance.now() - from).toBeGreaterThanOrEqual(DELAY_MS - 1);
 });
 

@@ -11,15 +11,15 @@ import { WorkflowRuntime } from "raftwork";
 
 /** Other lookups, one after the other, while the node dials; and how long each may take, in ms: less than one without an answer does. */
 const LOOKUPS = 8;
-const PATIENCE_MS = 3000;
+const TIMEOUT_MS = 3000;
 
 const server = createSocket("udp4");
 server.bind(53, "127.0.0.1");
 await once(server, "listening");
-let asked = 0;
+let requested = 0;
 const isAsked = new Promise((resolve) => {
   server.on("message", () => {
-    asked += 1;
+    requested += 1;
     resolve(null);
   });
 });
@@ -40,8 +40,8 @@ await isAsked;
 let answered = 0;
 for (let at = 0; at < LOOKUPS; at += 1) {
   const found = lookup("localhost").then(() => true);
-  if (await Promise.race([found, delay(PATIENCE_MS, false)])) answered += 1;
+  if (await Promise.race([found, delay(TIMEOUT_MS, false)])) answered += 1;
   await delay(500);
 }
-process.stdout.write(`${JSON.stringify({ answered, isAsked: asked > 0 })}\n`);
+process.stdout.write(`${JSON.stringify({ answered, isAsked: requested > 0 })}\n`);
 process.kill(process.pid, "SIGKILL");

@@ -16,7 +16,7 @@ const VALUE_BYTES = 480;
  * @param {string} surroundings.life
  * @param {(workflowId: string, name: string) => void} surroundings.mark
  */
-export function makeWorkflows({ outside, life, mark }) {
+export function makeWorkflows({ outside, boot, mark }) {
   /** @param {string} workflowId @param {string} key @param {unknown} value */
   const seen = (workflowId, key, value) => outside.write("seen", workflowId, key, value);
   /** @param {string} key @param {string} workflowId */
@@ -109,7 +109,7 @@ export function makeWorkflows({ outside, life, mark }) {
     const { workflowId } = ctx;
     const first = await ctx.step("work", work("step:work#0", workflowId));
     seen(workflowId, "step:work#0", first);
-    if (first.startsWith(`${life}.`)) process.kill(process.pid, "SIGKILL");
+    if (first.startsWith(`${boot}.`)) process.kill(process.pid, "SIGKILL");
     const second = await ctx.step("work", work("step:work#1", workflowId));
     seen(workflowId, "step:work#1", second);
     return [first, second];
@@ -214,7 +214,7 @@ export function makeWorkflows({ outside, life, mark }) {
       const value = await ctx.step("work", (step) => {
         const made = outside.perform(step, key, workflowId);
         mark(workflowId, "spins");
-        if (life.startsWith(`${at}.`)) while (!existsSync(latch));
+        if (boot.startsWith(`${at}.`)) while (!existsSync(latch));
         return made;
       });
       seen(workflowId, key, value);
@@ -229,7 +229,7 @@ export function makeWorkflows({ outside, life, mark }) {
     const value = await ctx.step("work", work(key, workflowId));
     seen(workflowId, key, value);
     mark(workflowId, "hangs");
-    if (life.endsWith(".1")) for (;;);
+    if (boot.endsWith(".1")) for (;;);
     return value;
   });
 

@@ -11,13 +11,13 @@ const options = { electionTicks: 8, electionTicksMax: 128, checkQuorum: true, pr
 const WINDOW_TICKS = 2000;
 
 /** Sends a leader's heartbeat and returns the response. */
-function hear(peer: Peer, { from = 2, term = 1, waitTicks = 0 } = {}): Message | undefined {
+function receive(peer: Peer, { from = 2, term = 1, waitTicks = 0 } = {}): Message | undefined {
   feed(peer, { type: "heartbeat", from, term, waitTicks });
   return takeMessages(peer).at(-1);
 }
 
 /** Ticks until it campaigns, with the random part at its minimum. */
-function patienceOf(peer: Peer): number {
+function electionTimeout(peer: Peer): number {
   peer.randomizedElectionTicks = options.electionTicks;
   let count = 0;
   while (peer.role === "follower") {
@@ -36,9 +36,9 @@ function follower(): Peer {
 describe("a follower", () => {
   test("waits three times the longest silence of a live leader, and refuses votes for as long", () => {
     const peer = follower();
-    hear(peer);
+    receive(peer);
     ticks(peer, 14);
-    hear(peer);
+    receive(peer);
     ticks(peer, 41);
     feed(peer, { type: "preVote", from: 3, term: 2, index: 9, logTerm: 1 });
     expect(takeMessages(peer)).toEqual([]);
@@ -50,50 +50,50 @@ describe("a follower", () => {
 
   test("waits three times as long as a majority takes to answer its leader", () => {
     const peer = follower();
-    hear(peer, { waitTicks: 27 });
-    expect(patienceOf(peer)).toBe(81);
+    receive(peer, { waitTicks: 27 });
+    expect(electionTimeout(peer)).toBe(81);
   });
 
   test("waits at most the maximum timeout, and does not adapt to a longer silence", () => {
     const peer = follower();
-    hear(peer, { waitTicks: 100 });
-    expect(patienceOf(peer)).toBe(128);
+    receive(peer, { waitTicks: 100 });
+    expect(electionTimeout(peer)).toBe(128);
     const other = follower();
-    hear(other, { waitTicks: 129 });
-    expect(patienceOf(other)).toBe(8);
+    receive(other, { waitTicks: 129 });
+    expect(electionTimeout(other)).toBe(8);
   });
 
   test("does not adapt to a leader that never returns, or whose connection broke", () => {
     const peer = follower();
-    hear(peer);
+    receive(peer);
     ticks(peer, 7);
-    hear(peer, { from: 3, term: 2 });
-    expect(patienceOf(peer)).toBe(8);
+    receive(peer, { from: 3, term: 2 });
+    expect(electionTimeout(peer)).toBe(8);
     const other = follower();
-    hear(other);
+    receive(other);
     feed(other, { type: "forgetLeader", from: 1 });
     ticks(other, 7);
-    hear(other);
-    expect(patienceOf(other)).toBe(8);
+    receive(other);
+    expect(electionTimeout(other)).toBe(8);
   });
 
   test("reports its timeout, honours it while it decays, and is back to the configured one after two windows", () => {
     const peer = follower();
-    hear(peer);
+    receive(peer);
     ticks(peer, 10);
     // One less than it waits: its next tick may come at once.
-    expect(hear(peer)).toMatchObject({ type: "heartbeatResponse", waitTicks: 29 });
+    expect(receive(peer)).toMatchObject({ type: "heartbeatResponse", waitTicks: 29 });
     for (let count = 0; count < 2 * WINDOW_TICKS - 12; count += 1) {
       ticks(peer, 1);
-      hear(peer);
+      receive(peer);
     }
-    expect(hear(peer)).toMatchObject({ waitTicks: 29 });
+    expect(receive(peer)).toMatchObject({ waitTicks: 29 });
     ticks(peer, 5);
     // Forgotten, except for the promise of five ticks ago.
-    expect(hear(peer)).toMatchObject({ waitTicks: 24 });
+    expect(receive(peer)).toMatchObject({ waitTicks: 24 });
     ticks(peer, 1);
-    hear(peer);
-    expect(patienceOf(peer)).toBe(24);
+    receive(peer);
+    expect(electionTimeout(peer)).toBe(24);
   });
 });
 
@@ -138,12 +138,12 @@ describe("a leader", () => {
 
   test("that is replaced while alive raises its election timeout, unless it transferred leadership", () => {
     const { peer } = makeLeader({ ...options });
-    hear(peer, { from: 2, term: 5 });
-    expect(patienceOf(peer)).toBe(24);
+    receive(peer, { from: 2, term: 5 });
+    expect(electionTimeout(peer)).toBe(24);
     const giving = makeLeader({ ...options }).peer;
     giving.leadTransferee = 2;
-    hear(giving, { from: 2, term: 5 });
-    expect(patienceOf(giving)).toBe(8);
+    receive(giving, { from: 2, term: 5 });
+    expect(electionTimeout(giving)).toBe(8);
   });
 
   test.each([

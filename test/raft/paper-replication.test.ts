@@ -63,8 +63,8 @@ describe("5.3 log replication", () => {
     for (const message of takeMessages(peer)) acknowledge(peer, message);
     expect(peer.log.committed).toBe(before + 1);
     expect(peer.log.nextCommittedEntries(true).map((entry) => entry.index)).toContain(before + 1);
-    const told = takeMessages(peer).filter((message) => message.commit === before + 1);
-    expect(new Set(told.map((message) => message.to))).toEqual(new Set([2, 3]));
+    const reported = takeMessages(peer).filter((message) => message.commit === before + 1);
+    expect(new Set(reported.map((message) => message.to))).toEqual(new Set([2, 3]));
   });
 
   test.each([

@@ -98,19 +98,19 @@ const CASES: { commit: string; name: string; encryption?: EncryptionOptions; isR
     { commit: "39a055e", name: "39a055e with encryption", encryption: { keys: () => ringOf("k") } },
   ];
 
-test.each(CASES)("runs in a data directory of $name end as they do under it", async (given) => {
-  const { commit, encryption } = given;
+test.each(CASES)("runs in a data directory of $name end as they do under it", async (input) => {
+  const { commit, encryption } = input;
   const expected = recorded(commit, "expected.json") as Expected;
   const scenario = await loadScenario(commit, { raftwork, durable });
   const { workflows } = scenario;
   const dataDir = await unpack(commit);
   const old = { dataDir, nodeId: "recorded", workflows, encryption, logLevel: "silent" } as const;
-  const options = given.isRestored ? { ...old, dataDir: await restoredFrom(old) } : old;
+  const options = input.isRestored ? { ...old, dataDir: await restoredFrom(old) } : old;
   {
     await using runtime = await raftwork.WorkflowRuntime.open(options);
     reportUnfinished(runtime);
     const failure = blocked(runtime);
-    if (given.isRestored) await runtime.cluster.release();
+    if (input.isRestored) await runtime.cluster.release();
     expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
     expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
   }

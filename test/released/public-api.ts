@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { ROUTES } from "../../src/server/routes.ts";
+import { ROUTES } from "../../src/server/routes/routes.ts";
 import { root } from "./releases.ts";
 
 /** Lines are sorted by key. Those with the same key keep their order, because the order of overloads matters. */

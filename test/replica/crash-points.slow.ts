@@ -10,7 +10,7 @@ import { some } from "../support/suite.ts";
 
 const COMMANDS = 14;
 
-interface Life {
+interface Boot {
   readonly scheduler: VirtualScheduler;
   readonly disk: MemoryDisk;
   /** Texts that reached the host of the log, in order: acknowledged. */
@@ -18,8 +18,8 @@ interface Life {
 }
 
 /** Opens, leads, and keeps 1 to 3 proposals in flight until all are acknowledged. */
-async function workload(life: Life, seed: number): Promise<void> {
-  const { scheduler, disk, acknowledged } = life;
+async function workload(boot: Boot, seed: number): Promise<void> {
+  const { scheduler, disk, acknowledged } = boot;
   const random = new SeededRandom(seed);
   const node = await finish(
     scheduler,
@@ -44,30 +44,30 @@ async function workload(life: Life, seed: number): Promise<void> {
   await finish(scheduler, node.store.close());
 }
 
-function makeLife(seed: number): Life {
+function makeBoot(seed: number): Boot {
   const scheduler = new VirtualScheduler();
   const faults = { writeDelayMs: 1, slowWriteRatio: 0.3, slowWriteDelayMs: 20 };
   return { scheduler, disk: new MemoryDisk({ scheduler, seed, faults }), acknowledged: [] };
 }
 
 /** Everything in the state, by key. */
-async function stateOf(life: Life, node: LogNode): Promise<Map<string, string>> {
+async function stateOf(boot: Boot, node: LogNode): Promise<Map<string, string>> {
   const rows = new Map<string, string>();
   const read = async (): Promise<void> => {
     for await (const page of node.log.diskState.scan({ gte: "", lt: "~" })) {
       for (const { key, value } of page) rows.set(key, Buffer.from(value).toString());
     }
   };
-  await finish(life.scheduler, read());
+  await finish(boot.scheduler, read());
   return rows;
 }
 
-async function checkAfterCrash(life: Life): Promise<void> {
-  const { scheduler, disk, acknowledged } = life;
+async function checkAfterCrash(boot: Boot): Promise<void> {
+  const { scheduler, disk, acknowledged } = boot;
   scheduler.clear();
   const node = await finish(scheduler, openLogNode({ disk, scheduler }));
   const stored = node.store.group(GROUP);
-  const rows = await stateOf(life, node);
+  const rows = await stateOf(boot, node);
   const indexOf = (key: string): number => Number(key.split("/")[0]);
   // Not half applied: the rows are those of entries through the applied index, and of no other.
   for (const key of rows.keys()) expect(indexOf(key)).toBeLessThanOrEqual(stored.appliedIndex);
@@ -95,24 +95,24 @@ describe("a process that dies", () => {
   test.each(some([1, 2, 3], 1))(
     "loses nothing acknowledged at any crash point (SEED=%d)",
     async (seed) => {
-      const whole = makeLife(seed);
+      const whole = makeBoot(seed);
       await workload(whole, seed);
       expect(whole.acknowledged).toHaveLength(COMMANDS);
       const points = whole.disk.pointsPassed;
       expect(points).toBeGreaterThan(2 * COMMANDS);
       const kinds = new Set<string>();
       for (let point = 1; point <= points; point += 1) {
-        const life = makeLife(seed);
+        const boot = makeBoot(seed);
         let hasCrashed = false;
-        life.disk.crashAt(point, () => {
+        boot.disk.crashAt(point, () => {
           hasCrashed = true;
         });
         // A dead process never ends its workload; the run ends when nothing is left to happen to it.
-        const running = workload(life, seed);
+        const running = workload(boot, seed);
         running.catch(() => {});
-        await life.scheduler.run({ until: () => hasCrashed });
-        kinds.add(life.disk.lastPoint ?? "none");
-        await checkAfterCrash(life);
+        await boot.scheduler.run({ until: () => hasCrashed });
+        kinds.add(boot.disk.lastPoint ?? "none");
+        await checkAfterCrash(boot);
       }
       expect([...kinds].sort()).toEqual([
         "database:before",

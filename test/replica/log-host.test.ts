@@ -1,7 +1,7 @@
 // Goal: one group on one node batches, flushes, saves and fails as designed. Method: the real core, host and store on an in-memory disk and on virtual
 // time, so that the test controls every flush and crash point.
 import { describe, expect, test } from "vitest";
-import { BATCH_OVERHEAD_BYTES } from "../../src/model/batch.ts";
+import { BATCH_OVERHEAD_BYTES } from "../../src/model/wire/batch.ts";
 import { type DiskFaults, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import type { StorageBackend, WriteBatch } from "../../src/storage/table/key-value-store.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -250,7 +250,7 @@ describe("a group of one node", () => {
   test("machine time never runs backwards, over restarts and a wall clock that is set back", async () => {
     const world = makeWorld();
     const times: number[] = [];
-    for (let life = 0; life < 4; life += 1) {
+    for (let boot = 0; boot < 4; boot += 1) {
       const node = await world.lead();
       for (let count = 0; count < 3; count += 1) {
         node.propose("x");

@@ -67,9 +67,9 @@ test.each(TURNS)(
   "nothing is written of a snapshot that a newer one replaces %i turns after its chunk",
   async (turns) => {
     const { receiver, ranges } = receiving();
-    const { promise: given, resolve: give } = deferred();
+    const { promise: input, resolve: give } = deferred();
     async function* later(): AsyncGenerator<Uint8Array> {
-      await given;
+      await input;
       yield* oneChunk(10);
     }
     const older = endOf(receiver.receive(announced(10), later));

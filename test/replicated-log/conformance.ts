@@ -1,7 +1,7 @@
 // Goal: a log keeps the contract of ReplicatedLog. Method: scenarios with hosts that check every event, and allow for extra elections.
 import { expect, test } from "vitest";
 import { NoQuorumError } from "../../src/errors/index.ts";
-import type { ReplicatedLog } from "../../src/model/replicated-log.ts";
+import type { ReplicatedLog } from "../../src/model/state/replicated-log.ts";
 import { InvariantError } from "../../src/util/assert.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { Host, Oracle, type Sent } from "./hosts.ts";

@@ -1,7 +1,7 @@
 // Hosts for the logs under test. They check every event against the contract and against what any other host has received.
 import { expect } from "vitest";
-import { decodeBatch } from "../../src/model/batch.ts";
-import type * as port from "../../src/model/replicated-log.ts";
+import type * as port from "../../src/model/state/replicated-log.ts";
+import { decodeBatch } from "../../src/model/wire/batch.ts";
 
 /** A proposal: `outcome` is what its host was told, and `index` is set once any host has received it. */
 export interface Sent {

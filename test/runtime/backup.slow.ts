@@ -12,9 +12,9 @@ import {
 import { dirname, join } from "node:path";
 import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { describe, expect, test, vi } from "vitest";
-import { backupOf, check } from "../../src/runtime/backup.ts";
+import { check, streamBackup } from "../../src/runtime/backup.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
-import { newToken } from "../../src/server/tokens.ts";
+import { newToken } from "../../src/server/access/tokens.ts";
 import { BackupReader } from "../../src/storage/backup-file.ts";
 import { GroupSnapshot } from "../../src/storage/group/snapshot.ts";
 import { LevelStore } from "../../src/storage/table/level-store.ts";
@@ -228,7 +228,11 @@ describe("backup", () => {
     const runtime = await open({ dataDir: temporaryDirectory() });
     await Promise.all([1, 2, 3].map(() => runtime.runWorkflow(bulky, undefined)));
     const { core } = insideOf(runtime) ?? expect.unreachable();
-    const chunks = backupOf(core, { timeoutMs: 100_000, abortSignal: undefined, isLocal: false });
+    const chunks = streamBackup(core, {
+      timeoutMs: 100_000,
+      abortSignal: undefined,
+      isLocal: false,
+    });
     await chunks.next();
     await chunks.next();
     await runtime.close();

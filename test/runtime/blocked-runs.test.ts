@@ -25,7 +25,7 @@ async function sleeping(): Promise<World> {
   return world;
 }
 
-async function told(
+async function report(
   world: World,
   runtime: WorkflowRuntime,
 ): Promise<{ blockedBy: string | null; waiting: WaitTimeoutError }> {
@@ -44,7 +44,7 @@ async function told(
 test("a healthy run reports no problem", async () => {
   const world = await sleeping();
   const runtime = await openNode(world, { workflows: [ship] });
-  const { blockedBy, waiting } = await told(world, runtime);
+  const { blockedBy, waiting } = await report(world, runtime);
   expect(blockedBy).toBeNull();
   expect(waiting.message).toBe('Workflow "s-1" did not end within 60000 ms; it is still running');
   expect(waiting.cause).toBeUndefined();
@@ -54,7 +54,7 @@ test("a healthy run reports no problem", async () => {
 test("a blocked run reports the cause, and so does a wait for it", async () => {
   const world = await sleeping();
   const runtime = await openNode(world, { workflows: [changed] });
-  const { blockedBy, waiting } = await told(world, runtime);
+  const { blockedBy, waiting } = await report(world, runtime);
   expect(blockedBy).toMatch(/^NonDeterminismError: .*step:pack#0/);
   expect(waiting.message).toMatch(
     /did not end within 60000 ms; it is blocked on this node.*step:pack#0/,
@@ -67,7 +67,7 @@ test("a run whose workflow is missing names it, and the node logs all such runs 
   const world = await sleeping();
   const lines: LogLine[] = [];
   const runtime = await openNode(world, { workflows: [], logger: recordingLogger(lines) });
-  const { blockedBy, waiting } = await told(world, runtime);
+  const { blockedBy, waiting } = await report(world, runtime);
   expect(blockedBy).toContain('Workflow "ship" is not registered in version 1');
   expect(waiting.message).toContain('Workflow "ship" is not registered in version 1');
   expect(lines.filter(({ level }) => level === "warn")).toEqual([
@@ -83,7 +83,7 @@ test("a run whose workflow is missing names it, and the node logs all such runs 
 test("a new data directory is logged once, with its path", async () => {
   const world = makeWorld();
   const lines: LogLine[] = [];
-  for (let lives = 0; lives < 2; lives += 1) {
+  for (let boots = 0; boots < 2; boots += 1) {
     const runtime = await openNode(world, { workflows: [ship], logger: recordingLogger(lines) });
     await within(world, runtime.close());
   }

@@ -77,10 +77,10 @@ test("calling the constructor directly throws an error that says what to call in
     [WorkflowRuntime, "WorkflowRuntime"],
     [TestRuntime, "TestRuntime"],
   ] as const) {
-    const construct = (...given: unknown[]): unknown =>
-      Reflect.construct(Runtime as unknown as new () => unknown, given);
-    for (const given of [[], [{ dataDir: "./data" }]]) {
-      expect(() => construct(...given)).toThrow(`await ${name}.open(options)`);
+    const construct = (...args: unknown[]): unknown =>
+      Reflect.construct(Runtime as unknown as new () => unknown, args);
+    for (const input of [[], [{ dataDir: "./data" }]]) {
+      expect(() => construct(...input)).toThrow(`await ${name}.open(options)`);
     }
   }
 });

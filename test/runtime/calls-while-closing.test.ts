@@ -17,9 +17,9 @@ test.each(["before", "after"])(
     const run = await within(world, runtime.startWorkflow(waits, undefined, { workflowId: "w" }));
     expect(await within(world, run.query("place"))).toBe("here");
     const ask = () => Promise.allSettled([run.query("place"), run.update("move")]);
-    const asked = when === "before" ? ask() : null;
+    const requested = when === "before" ? ask() : null;
     const closed = runtime.close();
-    const [place, move] = await within(world, asked ?? ask());
+    const [place, move] = await within(world, requested ?? ask());
     await within(world, closed);
     for (const answer of [place, move]) {
       if (answer.status === "rejected")

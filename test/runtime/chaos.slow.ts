@@ -32,7 +32,7 @@ function model(ops: readonly Op[]): number {
 }
 
 /** Results that a function received, by run and operation. They would differ if recomputed. */
-let given = new Map<string, string>();
+let input = new Map<string, string>();
 let early: string[] = [];
 let calls = 0;
 
@@ -50,9 +50,9 @@ const chaotic = defineWorkflow({ name: "chaotic", version: 1 }, async (ctx, ops:
     );
     const id = `${ctx.workflowId} ${at}`;
     const seen = JSON.stringify(result);
-    const before = given.get(id);
+    const before = input.get(id);
     if (before !== undefined && before !== seen) throw new Error(`${id}: ${before}, now ${seen}`);
-    given.set(id, seen);
+    input.set(id, seen);
     return result.value;
   };
   for (const [at, { type, value }] of ops.entries()) {
@@ -84,7 +84,7 @@ function modeOf(seed: number): RuntimeOptions {
 test.each(some(range(60), 5))(
   "runs survive repeated crashes of their node (SEED=%d)",
   async (seed) => {
-    given = new Map();
+    input = new Map();
     early = [];
     const random = new SeededRandom(seed);
     const world = makeWorld(seed);
@@ -94,10 +94,10 @@ test.each(some(range(60), 5))(
       slowWriteRatio: 0.1,
       slowWriteDelayMs: 40,
     });
-    for (let life = 0; life < 2 + random.below(8); life += 1) {
+    for (let boot = 0; boot < 2 + random.below(8); boot += 1) {
       const runtime = await openNode(world, {
         workflows: [chaotic],
-        seed: seed + life,
+        seed: seed + boot,
         runtime: modeOf(seed),
       });
       for (const [at, ops] of programs.entries()) {

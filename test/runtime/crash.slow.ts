@@ -50,7 +50,7 @@ const work = defineWorkflow({ name: "work", version: 1 }, async (ctx, base: numb
 
 const IDS = ["a", "b"];
 
-async function life(world: World): Promise<void> {
+async function boot(world: World): Promise<void> {
   const runtime = await openNode(world, { workflows: [work] });
   const runs = IDS.map(async (workflowId, at) => {
     const run = await runtime.startWorkflow(work, at * 100, { workflowId });
@@ -67,7 +67,7 @@ describe("crash points of a node's disk", () => {
   test.each(some([1, 2], 1))("nothing acknowledged is lost or repeated (SEED=%d)", async (seed) => {
     effects = newEffects();
     const whole = makeWorld(seed);
-    await life(whole);
+    await boot(whole);
     expect(effects.results).toEqual(EXPECTED);
     const points = whole.disk.pointsPassed;
     expect(points).toBeGreaterThan(60);
@@ -78,7 +78,7 @@ describe("crash points of a node's disk", () => {
       world.disk.crashAt(point, () => {
         hasCrashed = true;
       });
-      const dying = life(world);
+      const dying = boot(world);
       dying.catch(() => {});
       await world.scheduler.run({ until: () => hasCrashed });
       // The process is gone, so its pending requests have no effect.

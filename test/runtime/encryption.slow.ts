@@ -32,8 +32,8 @@ const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: str
 const KEY_TEXT = keyOf("k").toString("base64");
 
 function open(dataDir: string, encryption: unknown, options: RuntimeOptions = {}) {
-  const given = { dataDir, encryption: encryption as EncryptionOptions, workflows: [echo] };
-  return WorkflowRuntime.open({ ...given, logger: recordingLogger([]), ...options });
+  const fields = { dataDir, encryption: encryption as EncryptionOptions, workflows: [echo] };
+  return WorkflowRuntime.open({ ...fields, logger: recordingLogger([]), ...options });
 }
 
 /** All rows, the journal and WITNESS. LevelDB rewrites its own files whenever it opens. */

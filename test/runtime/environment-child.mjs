@@ -8,7 +8,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 const [, , show = "", dataDir = "", extra = ""] = process.argv;
 
 /** At once, whatever the process does next. @param {unknown} value */
-function say(value) {
+function print(value) {
   writeSync(1, `${JSON.stringify(value)}\n`);
 }
 
@@ -24,7 +24,7 @@ function open(options) {
 const shows = {
   async greets() {
     const runtime = await open();
-    say(await runtime.runWorkflow(greets));
+    print(await runtime.runWorkflow(greets));
     await runtime.close();
   },
 
@@ -38,7 +38,7 @@ const shows = {
     });
     await runtime.runWorkflow(writes);
     await runtime.close();
-    say("done");
+    print("done");
     process.stdin.once("data", () => process.exit(0));
   },
 
@@ -53,12 +53,12 @@ const shows = {
       process.once("SIGTERM", () => {
         // Longer than a process without such a handler has.
         setTimeout(() => {
-          say("handled");
+          print("handled");
           server.close();
         }, 1500);
       });
     }
-    process.once("exit", (code) => say(["exit", code]));
+    process.once("exit", (code) => print(["exit", code]));
     process.kill(process.pid, "SIGTERM");
   },
 
@@ -68,7 +68,7 @@ const shows = {
     const spins = runtime.registerWorkflow("spins", 1, async () => {
       for (;;);
     });
-    say(process.pid);
+    print(process.pid);
     await runtime.runWorkflow(spins);
   },
 
@@ -77,7 +77,7 @@ const shows = {
     const runtime = await open({ closeOn: ["SIGTERM"] });
     const hangs = runtime.registerWorkflow("hangs", 1, async (ctx) =>
       ctx.step("hangs", async () => {
-        say(process.pid);
+        print(process.pid);
         process.kill(process.pid, "SIGTERM");
         setTimeout(() => process.kill(process.pid, "SIGTERM"), 100);
         await new Promise(() => {});

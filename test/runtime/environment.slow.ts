@@ -63,8 +63,8 @@ test.each([
     '--require "/a b/.pnp.cjs" --experimental-loader file:///a/.pnp.loader.mjs --import agent',
     '--require "/a b/.pnp.cjs" --experimental-loader file:///a/.pnp.loader.mjs',
   ],
-])("the thread keeps the NODE_OPTIONS that resolve packages: %j", (given, kept) => {
-  expect(threadEnvironment({ A: "b", NODE_OPTIONS: given })).toEqual({
+])("the thread keeps the NODE_OPTIONS that resolve packages: %j", (input, kept) => {
+  expect(threadEnvironment({ A: "b", NODE_OPTIONS: input })).toEqual({
     A: "b",
     ...(kept === undefined ? {} : { NODE_OPTIONS: kept }),
   });

@@ -11,20 +11,20 @@ interface Events {
 
 test("buffered events are emitted on release, in order, to the listeners registered by then", () => {
   const hub = new EventHub<Events>(["first", "second"], silentLogger);
-  const told: string[] = [];
+  const reported: string[] = [];
   hub.hold();
   hub.emit("first", 1);
   expect(hub.has("second")).toBe(true);
-  hub.on("first", (value) => told.push(`first ${value}`));
-  hub.on("second", (value) => told.push(`second ${value}`));
+  hub.on("first", (value) => reported.push(`first ${value}`));
+  hub.on("second", (value) => reported.push(`second ${value}`));
   hub.emit("second", 2);
   hub.emit("first", 3);
-  expect(told).toEqual([]);
+  expect(reported).toEqual([]);
   hub.release();
   hub.release();
-  expect(told).toEqual(["first 1", "second 2", "first 3"]);
+  expect(reported).toEqual(["first 1", "second 2", "first 3"]);
   hub.emit("second", 4);
-  expect(told).toHaveLength(4);
+  expect(reported).toHaveLength(4);
 });
 
 test("at most 10,000 events are buffered; then they go to the current listeners", () => {

@@ -128,14 +128,17 @@ describe("the process", () => {
         console.log("open");
         try { await run.waitForCompletion(); } finally { ${behind} }
       `);
-      for (const [behind, code, said] of [
+      for (const [behind, code, printed] of [
         ['console.log("done");', 0, /^open\ndone\n$/],
         ['throw new Error("its own");', 1, /^open\n[^]*throw[^]*Error: its own/],
       ] as const) {
         const child = awaiting(behind);
         await child.line("open");
         child.process.kill("SIGINT");
-        expect(await output(child)).toEqual({ code, text: expect.stringMatching(said) as string });
+        expect(await output(child)).toEqual({
+          code,
+          text: expect.stringMatching(printed) as string,
+        });
       }
     },
   );

@@ -3,7 +3,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeOptions } from "../../src/index.ts";
-import { RETENTION } from "../../src/model/limits.ts";
+import { RETENTION } from "../../src/model/base/limits.ts";
 import { openInlineCore } from "../../src/runtime/inline-core.ts";
 import type { NodeCore } from "../../src/runtime/node-core.ts";
 import { checkExecution } from "../../src/runtime/options.ts";
@@ -23,12 +23,12 @@ export interface MeasuredCore {
 }
 
 /** Opens a node on the disk. */
-export async function openCore(given: {
+export async function openCore(fields: {
   readonly dataDir: string;
   readonly workflows: readonly AnyWorkflow[];
   readonly options: RuntimeOptions;
 }): Promise<MeasuredCore> {
-  const { dataDir, workflows, options } = given;
+  const { dataDir, workflows, options } = fields;
   const registry = new Registry();
   for (const workflow of workflows) registry.add(workflow);
   let saved: () => Promise<void> = () => Promise.resolve();

@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { historyEvent } from "../../src/api/history-view.ts";
-import { RETENTION, type Retention } from "../../src/model/limits.ts";
+import { RETENTION, type Retention } from "../../src/model/base/limits.ts";
 import { openInlineCore } from "../../src/runtime/inline-core.ts";
 import type { NodeCore } from "../../src/runtime/node-core.ts";
 import { checkExecution, type RuntimeOptions } from "../../src/runtime/options.ts";
@@ -322,21 +322,21 @@ describe("retention", () => {
     );
     registry.add(invoice);
     const retention = { ageMs: 1e12, endedRunsMax: 2 };
-    for (const life of [1, 2]) {
+    for (const boot of [1, 2]) {
       const node = await open(world, {}, retention, registry);
       for (const number of [1, 2, 3]) {
-        const workflowId = `invoice-${life}${number}`;
+        const workflowId = `invoice-${boot}${number}`;
         await within(world, node.client.runWorkflow(invoice, undefined, { workflowId }));
         await within(
           world,
-          node.client.runWorkflow(sleeper, 1, { workflowId: `${life}${number}` }),
+          node.client.runWorkflow(sleeper, 1, { workflowId: `${boot}${number}` }),
         );
       }
       await pass(world, 2 * MINUTE);
       const kept = await ended(world, node);
-      expect(kept.filter((id) => id.startsWith("invoice"))).toHaveLength(3 * life);
-      expect(kept.slice(0, 2)).toEqual([`${life}2`, `${life}3`]);
-      expect(kept).toHaveLength(3 * life + 2);
+      expect(kept.filter((id) => id.startsWith("invoice"))).toHaveLength(3 * boot);
+      expect(kept.slice(0, 2)).toEqual([`${boot}2`, `${boot}3`]);
+      expect(kept).toHaveLength(3 * boot + 2);
       await within(world, node.core.close({ drainMs: 0 }));
     }
   });

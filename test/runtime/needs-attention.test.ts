@@ -77,11 +77,11 @@ test("a step that has failed three times needs attention while it is retried", a
   expect(await runtime.countNeedsLook()).toEqual(NOTHING);
   await runtime.sleep("1m");
   expect(calls).toBe(3);
-  const told = ["order-1 retrying: Error: no answer 3"];
-  expect(await looks(runtime)).toEqual(told);
+  const reported = ["order-1 retrying: Error: no answer 3"];
+  expect(await looks(runtime)).toEqual(reported);
   expect(await runtime.countNeedsLook()).toEqual({ ...NOTHING, all: 1, retrying: 1 });
   await runtime.restart();
-  expect(await looks(runtime)).toEqual(told);
+  expect(await looks(runtime)).toEqual(reported);
   expect(await runtime.countNeedsLook()).toEqual({ ...NOTHING, all: 1, retrying: 1 });
   expect(await run.waitForCompletion()).toBe(5);
   expect(await looks(runtime)).toEqual([]);

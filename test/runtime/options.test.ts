@@ -176,8 +176,8 @@ describe("execution", () => {
       throw new Error("disk full");
     };
     const methods = { debug: throwing, info: throwing, warn: throwing, error: throwing };
-    const given: Logger = { ...methods, child: throwing };
-    const { logger } = checkOptions({ dataDir: "/nowhere", logger: given }, {});
+    const input: Logger = { ...methods, child: throwing };
+    const { logger } = checkOptions({ dataDir: "/nowhere", logger: input }, {});
     const warnings = captureWarnings();
     const world = makeWorld();
     const runtime = await openNode(world, { workflows: ALL, logger });
@@ -195,8 +195,8 @@ describe("execution", () => {
       throw new Error("no connection");
     };
     const methods = { debug: rejecting, info: rejecting, warn: rejecting, error: rejecting };
-    const given: Logger = { ...methods, child: () => given };
-    const { logger } = checkOptions({ dataDir: "/nowhere", logger: given }, {});
+    const input: Logger = { ...methods, child: () => input };
+    const { logger } = checkOptions({ dataDir: "/nowhere", logger: input }, {});
     const warnings = captureWarnings();
     logger.child({}).warn({}, "a line");
     await new Promise((resolve) => setImmediate(resolve));
@@ -241,8 +241,8 @@ describe("execution", () => {
   });
 
   test("during development, workflow logs are shown from level info by default", () => {
-    const levelOf = (given: object, environment: Record<string, string> = {}): string => {
-      const { userLogger } = checkOptions({ dataDir: "/nowhere", ...given }, environment);
+    const levelOf = (options: object, environment: Record<string, string> = {}): string => {
+      const { userLogger } = checkOptions({ dataDir: "/nowhere", ...options }, environment);
       return (userLogger as Logger & { level: string }).level;
     };
     expect(levelOf({})).toBe("info");
@@ -255,8 +255,8 @@ describe("execution", () => {
 
 describe("of a definition", () => {
   test("raftHost: a thread for a node of a cluster, inline for a standalone one, unless the option or the environment chooses", () => {
-    const raftHost = (given: object, environment: object): string =>
-      checkOptions({ dataDir: "/tmp/x", ...given }, { ...environment }).raftHost;
+    const raftHost = (options: object, environment: object): string =>
+      checkOptions({ dataDir: "/tmp/x", ...options }, { ...environment }).raftHost;
     const member = { nodeId: "amber", listen: { host: "127.0.0.1", port: 0 }, cluster: {} };
     expect(raftHost({}, {})).toBe("inline");
     expect(raftHost(member, {})).toBe("thread");
@@ -269,8 +269,8 @@ describe("of a definition", () => {
   });
 
   test("watchdog: 15 s, at least 500 ms, and refused with an inline Raft host", () => {
-    const watchdogMs = (given: object): number =>
-      checkOptions({ dataDir: "/tmp/x", ...given }, {}).watchdogMs;
+    const watchdogMs = (options: object): number =>
+      checkOptions({ dataDir: "/tmp/x", ...options }, {}).watchdogMs;
     expect([watchdogMs({}), watchdogMs({ watchdog: "2s" })]).toEqual([15_000, 2000]);
     expect(() => watchdogMs({ watchdog: 499 })).toThrow(/watchdog.*500 ms/);
     expect(() => watchdogMs({ watchdog: "2s", raftHost: "inline" })).toThrow(/watchdog.*inline/);
@@ -288,8 +288,8 @@ describe("of a definition", () => {
   });
 
   test("busyPoll: on unless the option or the environment says otherwise", () => {
-    const busyPoll = (given: object, environment: object): boolean =>
-      checkOptions({ dataDir: "/tmp/x", ...given }, { ...environment }).busyPoll;
+    const busyPoll = (options: object, environment: object): boolean =>
+      checkOptions({ dataDir: "/tmp/x", ...options }, { ...environment }).busyPoll;
     expect(busyPoll({}, {})).toBe(true);
     expect(busyPoll({}, { RAFTWORK_BUSY_POLL: "off" })).toBe(false);
     expect(busyPoll({ busyPoll: false }, { RAFTWORK_BUSY_POLL: "on" })).toBe(false);

@@ -13,10 +13,10 @@ const EACH_MINUTE = { initialInterval: "1m", backoffCoefficient: 1, jitter: "non
 
 test("a paused run makes no progress until it is resumed, and reports since when and why", async () => {
   await using runtime = await TestRuntime.open({ workflows: [steps] });
-  const told: string[] = [];
+  const reported: string[] = [];
   for (const name of ["workflowPaused", "workflowResumed"] as const) {
     runtime.events.on(name, (event: RuntimeEvents[typeof name]) => {
-      told.push(`${name} ${event.workflowId} ${"reason" in event ? event.reason : "-"}`);
+      reported.push(`${name} ${event.workflowId} ${"reason" in event ? event.reason : "-"}`);
     });
   }
   const run = await runtime.startWorkflow(steps, undefined, { workflowId: "a" });
@@ -40,7 +40,7 @@ test("a paused run makes no progress until it is resumed, and reports since when
   expect(await run.waitForCompletion()).toBe(3);
   expect(runtime.now() - pausedAt).toBeLessThan(601_000);
   expect(await run.describe()).toMatchObject({ pausedAt: null, pauseReason: null });
-  expect(told).toEqual(["workflowPaused a lunch", "workflowResumed a -"]);
+  expect(reported).toEqual(["workflowPaused a lunch", "workflowResumed a -"]);
 });
 
 test("a step in flight ends while its run is paused, and its outcome waits", async () => {

@@ -11,7 +11,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 const [, , show = "", dataDir = ""] = process.argv;
 
 /** @param {unknown} value */
-function say(value) {
+function print(value) {
   process.stdout.write(`${JSON.stringify(value)}\n`);
 }
 
@@ -122,26 +122,26 @@ const shows = {
   async closes() {
     const runtime = await open();
     const sums = Array.from({ length: 200 }, () => runtime.runWorkflow(sum, [1, 2]));
-    say((await Promise.all(sums)).length);
+    print((await Promise.all(sums)).length);
     await runtime.close();
   },
 
   async held() {
     const holds = holdable();
     const runtime = await open();
-    say(await runtime.runWorkflow(sum, [1, 2]));
+    print(await runtime.runWorkflow(sum, [1, 2]));
     const hold = new Int32Array(new SharedArrayBuffer(4));
     holds[0]?.postMessage(hold);
     holds[0]?.unref();
     await Atomics.waitAsync(hold, 0, 0).value;
     // Nothing lets the thread go on but what comes behind this.
     const { members, leaderNodeId, term } = runtime.cluster.info();
-    say([Atomics.load(hold, 0), members.length, members[0]?.isLeader, leaderNodeId, term > 0]);
+    print([Atomics.load(hold, 0), members.length, members[0]?.isLeader, leaderNodeId, term > 0]);
     Atomics.store(hold, 0, 2);
     Atomics.notify(hold, 0);
-    say(await runtime.runWorkflow(sum, [3, 4]));
+    print(await runtime.runWorkflow(sum, [3, 4]));
     await runtime.close();
-    say(await codeOf(() => runtime.cluster.info()));
+    print(await codeOf(() => runtime.cluster.info()));
   },
 
   async again() {
@@ -157,27 +157,27 @@ const shows = {
       const earlier = await runtime.getRun("0-7").waitForCompletion();
       const { runs: listed } = await runtime.listRuns({}, { limit: 100 });
       const { members, leaderNodeId } = runtime.cluster.info();
-      say({ runs, earlier, listed: listed.length, members: members.length, leaderNodeId });
+      print({ runs, earlier, listed: listed.length, members: members.length, leaderNodeId });
       await runtime.close();
     }
   },
 
   async refusals() {
     const runtime = await open();
-    say(await codeOf(() => open({ lockTimeout: 0 })));
-    say(await codeOf(() => runtime.cluster.remove("nobody")));
-    say(await codeOf(() => runtime.cluster.leave()));
+    print(await codeOf(() => open({ lockTimeout: 0 })));
+    print(await codeOf(() => runtime.cluster.remove("nobody")));
+    print(await codeOf(() => runtime.cluster.leave()));
     // @ts-expect-error No name, and nothing that could cross the border.
-    say(await codeOf(() => runtime.cluster.remove(Symbol("n1"))));
+    print(await codeOf(() => runtime.cluster.remove(Symbol("n1"))));
     // @ts-expect-error Nor is this a duration.
-    say(await codeOf(() => runtime.cluster.leave({ drain: () => 1 })));
+    print(await codeOf(() => runtime.cluster.leave({ drain: () => 1 })));
     // @ts-expect-error There is no such option.
-    say(await codeOf(() => runtime.runWorkflow(sum, [1], { workflowIdd: "x" })));
+    print(await codeOf(() => runtime.runWorkflow(sum, [1], { workflowIdd: "x" })));
     await runtime.close();
-    say(await codeOf(() => open({ nodeId: "another" })));
-    say(await codeOf(() => runtime.runWorkflow(sum, [1])));
+    print(await codeOf(() => open({ nodeId: "another" })));
+    print(await codeOf(() => runtime.runWorkflow(sum, [1])));
     const again = await open();
-    say(await again.runWorkflow(sum, [1, 2]));
+    print(await again.runWorkflow(sum, [1, 2]));
     await again.close();
   },
 
@@ -201,10 +201,10 @@ const shows = {
     );
     const ended = codeOf(() => run.waitForCompletion());
     await threads.at(-1)?.terminate();
-    say([await fatal, await ended]);
+    print([await fatal, await ended]);
     await runtime.close();
     const again = await open();
-    say(await again.runWorkflow(sum, [3, 4]));
+    print(await again.runWorkflow(sum, [3, 4]));
     await again.close();
   },
 
@@ -228,7 +228,7 @@ const shows = {
       ),
     );
     if (one === undefined || other === undefined) throw new Error("no nodes");
-    say(await Promise.all([one.runWorkflow(sum, [1, 2]), other.runWorkflow(sum, [3, 4])]));
+    print(await Promise.all([one.runWorkflow(sum, [1, 2]), other.runWorkflow(sum, [3, 4])]));
     const { leaderNodeId } = one.cluster.info();
     const [leader, follower] = leaderNodeId === one.nodeId ? [one, other] : [other, one];
     const isWhole = () =>
@@ -236,11 +236,11 @@ const shows = {
         .info()
         .members.every(({ role, isConnected }) => role === "voter" && isConnected);
     while (!isWhole()) await delay(20);
-    say(leader.cluster.info().members.map(({ nodeId }) => nodeId));
+    print(leader.cluster.info().members.map(({ nodeId }) => nodeId));
     // Only the leader has it; the other one starts it there, as soon as it is published.
     leader.registerWorkflow("only", 1, async (_ctx, /** @type {number} */ x) => x * 2);
     for (;;) {
-      const code = await codeOf(async () => say(await follower.runWorkflow("only", 21)));
+      const code = await codeOf(async () => print(await follower.runWorkflow("only", 21)));
       if (code === "nothing was thrown") break;
       if (code !== "ERR_WORKFLOW_NOT_REGISTERED") throw new Error(code);
       await delay(20);
@@ -248,25 +248,25 @@ const shows = {
     const { told, wrong } = watched(follower);
     const leaves = await leader.startWorkflow(sum, [5, 6]);
     await leader.cluster.leave();
-    say(await follower.getRun(leaves.workflowId).waitForCompletion());
-    say(follower.cluster.info().members.length);
-    say([
+    print(await follower.getRun(leaves.workflowId).waitForCompletion());
+    print(follower.cluster.info().members.length);
+    print([
       told.includes(`leader ${follower.nodeId}`),
       told.includes(`left ${leader.nodeId}`),
       wrong,
     ]);
-    say(await codeOf(() => leader.runWorkflow(sum, [1])));
+    print(await codeOf(() => leader.runWorkflow(sum, [1])));
     await follower.close();
   },
 
   async fails() {
-    await open().catch((/** @type {Error} */ error) => say(error.message));
+    await open().catch((/** @type {Error} */ error) => print(error.message));
   },
 
   async bundled() {
-    say(await codeOf(open));
+    print(await codeOf(open));
     const runtime = await open({ raftHost: "inline" });
-    say(await runtime.runWorkflow(sum, [1, 2, 3]));
+    print(await runtime.runWorkflow(sum, [1, 2, 3]));
     await runtime.close();
   },
 
@@ -275,15 +275,15 @@ const shows = {
     runtime.events.on("workflowCompleted", () => {
       throw new Error("for a line of the log");
     });
-    for (const part of [1, 2, 3]) say(await runtime.runWorkflow(sum, [part]));
+    for (const part of [1, 2, 3]) print(await runtime.runWorkflow(sum, [part]));
     await runtime.close();
   },
 
   async holds() {
     await open({ lockTimeout: 0 });
-    say("open");
+    print("open");
   },
 };
 
 await shows[/** @type {keyof typeof shows} */ (show)]();
-say("end");
+print("end");

@@ -31,8 +31,8 @@ test("above maxResidentBytes large idle runs are evicted, small ones stay, and a
 
 test.each([0, -1, 1.5, Number.NaN, "plenty"])(
   "maxResidentBytes %s is refused with an error that names the option",
-  (given) => {
-    const options = { dataDir: "data", maxResidentBytes: given as number };
+  (input) => {
+    const options = { dataDir: "data", maxResidentBytes: input as number };
     expect(() => checkOptions(options, {})).toThrow(InvalidArgumentError);
     expect(() => checkOptions(options, {})).toThrow(/maxResidentBytes/);
   },

@@ -59,11 +59,11 @@ test("each way to end has its own event, with the run's duration", async () => {
   );
   const stopped = await start("stopped");
   await within(world, stopped.terminate({ reason: "by hand" }));
-  const asked = await start("asked");
-  await within(world, asked.cancel({ reason: "not needed" }));
+  const requested = await start("asked");
+  await within(world, requested.cancel({ reason: "not needed" }));
   await within(
     world,
-    asked.waitForCompletion().catch(() => undefined),
+    requested.waitForCompletion().catch(() => undefined),
   );
   const run = { runNumber: 1, workflowName: "sleeper" };
   const error = expect.objectContaining({ name: "CancelledError" });

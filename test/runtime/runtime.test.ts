@@ -411,10 +411,10 @@ describe("closing", () => {
     const runtime = await openNode(world, { workflows: [workflow] });
     await within(world, runtime.startWorkflow(workflow, undefined, { workflowId: "a" }));
     await world.scheduler.run({ untilMs: world.scheduler.now() + 100 });
-    const began = world.scheduler.now();
+    const startedAt = world.scheduler.now();
     await within(world, runtime.close({ drain: "2s" }));
-    expect(world.scheduler.now() - began).toBeGreaterThanOrEqual(2000);
-    expect(world.scheduler.now() - began).toBeLessThan(2500);
+    expect(world.scheduler.now() - startedAt).toBeGreaterThanOrEqual(2000);
+    expect(world.scheduler.now() - startedAt).toBeLessThan(2500);
     expect(matchesError(reasons[0], "RuntimeClosedError")).toBe(true);
     expect(world.scheduler.waiting).toBe(0);
     const again = await openNode(world, { workflows: [workflow] });
@@ -435,9 +435,9 @@ test("closing waits for steps, not for runs that loop without one", async () => 
   const runtime = await openNode(world, { workflows: [endless] });
   await within(world, runtime.startWorkflow(endless));
   await world.scheduler.run({ untilMs: world.scheduler.now() + 100 });
-  const began = world.scheduler.now();
+  const startedAt = world.scheduler.now();
   await within(world, runtime.close({ drain: "1h" }));
-  expect(world.scheduler.now() - began).toBeLessThan(100);
+  expect(world.scheduler.now() - startedAt).toBeLessThan(100);
 });
 
 describe("failing", () => {
@@ -482,7 +482,7 @@ describe("failing", () => {
       held.terminate(),
     ];
     world.disk.setFaults({ failSyncRatio: 1 });
-    const told = await within(world, Promise.allSettled(waiting));
+    const reported = await within(world, Promise.allSettled(waiting));
     const { error } = await within(world, fatal);
     const later = await within(
       world,
@@ -495,7 +495,7 @@ describe("failing", () => {
         runtime.cluster.remove("node-2"),
       ]),
     );
-    for (const one of [...told, ...later]) {
+    for (const one of [...reported, ...later]) {
       const reason = one.status === "rejected" ? one.reason : null;
       expect(reason).toMatchObject({ code: "ERR_RUNTIME_CLOSED" });
       expect((reason as Error).cause).toBe(error);
@@ -576,8 +576,8 @@ describe("options", () => {
       nonDurableAwait: "warn",
       verifyDeterminism: "sampled",
     });
-    const given = { dataDir, nonDurableAwait: "error", nodeId: undefined } as const;
-    expect(checkOptions(given, { NODE_ENV: "production" }).execution).toMatchObject({
+    const options = { dataDir, nonDurableAwait: "error", nodeId: undefined } as const;
+    expect(checkOptions(options, { NODE_ENV: "production" }).execution).toMatchObject({
       nonDurableAwait: "error",
     });
   });

@@ -65,24 +65,24 @@ function open(options: RuntimeOptions = {}): Promise<WorkflowRuntime> {
 
 test("with logFormat text, the thread reports an endless loop in a readable line", async () => {
   const script = SPINS.replace('"spins"', '"spins\\u202e"');
-  const life = start({ turnTimeout: 300, logFormat: "text" }, script);
-  expect(await life.line("has not returned", "stderr")).toMatch(
+  const boot = start({ turnTimeout: 300, logFormat: "text" }, script);
+  expect(await boot.line("has not returned", "stderr")).toMatch(
     /^[\d:.]{12} ERROR a turn .* workflowId=spins\\u202e .*code=ERR_WORKFLOW_STUCK$/,
   );
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
   test("scenario 125: an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
-    const life = start({ turnTimeout: 300, replay }, SPINS);
-    const told: unknown = JSON.parse(await life.line("has not returned", "stderr"));
-    expect(told).toMatchObject({
+    const boot = start({ turnTimeout: 300, replay }, SPINS);
+    const reported: unknown = JSON.parse(await boot.line("has not returned", "stderr"));
+    expect(reported).toMatchObject({
       level: 50,
       code: "ERR_WORKFLOW_STUCK",
       workflowId: "spins",
       runNumber: 1,
       turnTimeoutMs: 300,
     });
-    await life.kill();
+    await boot.kill();
 
     calls = 0;
     {
@@ -111,9 +111,9 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
 test.each(["inline", "thread"] as const)(
   "onStuckTurn exit: the process is ended by SIGKILL, with the Raft host %s",
   async (raftHost) => {
-    const life = start({ turnTimeout: 300, onStuckTurn: "exit", raftHost }, SPINS);
-    await life.line("has not returned", "stderr");
-    expect(await life.ended).toMatchObject({ code: null, signal: "SIGKILL" });
+    const boot = start({ turnTimeout: 300, onStuckTurn: "exit", raftHost }, SPINS);
+    await boot.line("has not returned", "stderr");
+    expect(await boot.ended).toMatchObject({ code: null, signal: "SIGKILL" });
     await using runtime = await open();
     await runtime.events.once("runBlocked");
     expect((await runtime.getRun("spins").describe()).waitingFor).toBe("blocked");
@@ -133,11 +133,11 @@ test("onStuckTurn exit: the process is ended even if its stderr is no longer rea
     console.log("has begun");
     process.stdin.once("data", () => run.signal("go", null));
   `;
-  const life = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
-  await life.line("has begun");
-  life.process.stderr.destroy();
-  life.process.stdin.write("go");
-  expect((await life.ended).signal).toBe("SIGKILL");
+  const boot = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
+  await boot.line("has begun");
+  boot.process.stderr.destroy();
+  boot.process.stdin.write("go");
+  expect((await boot.ended).signal).toBe("SIGKILL");
 });
 
 test("turnTimeout: a turn that returns late is reported, but its run is not blocked; a step may take longer", async () => {
@@ -183,7 +183,7 @@ test("a run that kills the process whenever it is loaded is eventually identifie
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });
     await runtime.getRun("kills").waitForCompletion();
   `;
-  for (let life = 0; life < 4; life += 1) {
+  for (let boot = 0; boot < 4; boot += 1) {
     expect((await start({}, script).ended).signal).toBe("SIGKILL");
   }
   await using runtime = await open();
@@ -202,8 +202,8 @@ test("a run that spins in its first turn, before anything of it is saved, is blo
     const runtime = await WorkflowRuntime.open({ ...options, workflows: [spinner] });
     await runtime.startWorkflow(spinner, undefined, { workflowId: "spins" });
   `;
-  const life = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
-  expect((await life.ended).signal).toBe("SIGKILL");
+  const boot = start({ turnTimeout: 300, onStuckTurn: "exit" }, script);
+  expect((await boot.ended).signal).toBe("SIGKILL");
   calls = 0;
   await using runtime = await open();
   const run = runtime.getRun(mended, "spins");
@@ -228,7 +228,7 @@ test("a run that kills the process in its first turn is eventually identified, a
     await runtime.startWorkflow(killer, undefined, { workflowId: "kills" });`;
   expect((await start({}, script(first)).ended).signal).toBe("SIGKILL");
   // Whoever starts the process again starts nothing else in it.
-  for (let life = 1; life < 4; life += 1) {
+  for (let boot = 1; boot < 4; boot += 1) {
     expect((await start({}, script("")).ended).signal).toBe("SIGKILL");
   }
   await using runtime = await open();
@@ -368,7 +368,7 @@ describe("the crash-loop guard", () => {
   const run = { workflowId: 'a "quoted" id', runNumber: 3 };
 
   test("becomes active after two unclean exits within a minute, and not after clean ones", () => {
-    const lives = (...starts: { at: number; clean: boolean }[]): boolean => {
+    const boots = (...starts: { at: number; clean: boolean }[]): boolean => {
       let isRecovering = false;
       for (const { at, clean } of starts) {
         const book = new BootRecords(dataDir, at);
@@ -380,15 +380,15 @@ describe("the crash-loop guard", () => {
       last.close();
       return isRecovering;
     };
-    expect(lives({ at: 0, clean: false }, { at: 1000, clean: false })).toBe(false);
+    expect(boots({ at: 0, clean: false }, { at: 1000, clean: false })).toBe(false);
     expect(
-      lives({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2000, clean: true }),
+      boots({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2000, clean: true }),
     ).toBe(true);
     expect(
-      lives({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2 * MINUTE, clean: true }),
+      boots({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2 * MINUTE, clean: true }),
     ).toBe(false);
     expect(
-      lives({ at: 0, clean: false }, { at: 1000, clean: true }, { at: 2000, clean: true }),
+      boots({ at: 0, clean: false }, { at: 1000, clean: true }, { at: 2000, clean: true }),
     ).toBe(false);
   });
 
@@ -399,11 +399,11 @@ describe("the crash-loop guard", () => {
     chance.abandon();
     const first = new BootRecords(dataDir, 500);
     expect(first.suspicionOf(other)).toBeUndefined();
-    expect(first.isAccused(other)).toBe(true);
+    expect(first.isBlamed(other)).toBe(true);
     // It comes back this time, and another one does not.
     first.hydrating(other);
     first.hydrating(run);
-    expect(first.isAccused(other)).toBe(false);
+    expect(first.isBlamed(other)).toBe(false);
     first.abandon();
     const again = new BootRecords(dataDir, 700);
     expect(again.suspicionOf(run)).toBeUndefined();

@@ -8,8 +8,8 @@ import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterNode } from "../../src/cluster/cluster-node.ts";
 import { NoQuorumError, RuntimeClosedError } from "../../src/errors/index.ts";
-import { NO_MEMBERS } from "../../src/model/members.ts";
-import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/replicated-log.ts";
+import { NO_MEMBERS } from "../../src/model/commands/members.ts";
+import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/state/replicated-log.ts";
 import { checkLimits } from "../../src/replica/options.ts";
 import { NodeHost } from "../../src/runtime/host/node-host.ts";
 import { ThreadCells } from "../../src/runtime/thread/cells.ts";
@@ -253,7 +253,7 @@ describe("the logger of the thread", () => {
 });
 
 describe("the log, seen from the main thread", () => {
-  const LOADED = { appliedIndex: 0, toldIndex: 0, generation: 1 };
+  const LOADED = { appliedIndex: 0, notifiedIndex: 0, generation: 1 };
   const save = (appliedIndex: number): Parameters<ThreadLog["save"]>[0] => ({
     appliedIndex,
     generation: 1,

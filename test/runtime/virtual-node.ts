@@ -1,7 +1,7 @@
 /** The real runtime over a disk in memory, on virtual time. */
 
 import { type AnyWorkflow } from "../../src/api/definition.ts";
-import { RETENTION, type Retention } from "../../src/model/limits.ts";
+import { RETENTION, type Retention } from "../../src/model/base/limits.ts";
 import type { ReplicaLimits } from "../../src/replica/options.ts";
 import { checkExecution, type RuntimeOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";

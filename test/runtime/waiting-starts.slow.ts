@@ -25,8 +25,8 @@ const mail = defineWorkflow({ name: "mail", version: 1, queue }, async (ctx) => 
 });
 
 test(`${COUNT} waiting starts take little heap each, and a new leader loads only the next one`, async () => {
-  const given = { dataDir, workflows: [mail], options: {} };
-  const first = await openCore(given);
+  const options = { dataDir, workflows: [mail], options: {} };
+  const first = await openCore(options);
   const start = (from: number): Promise<unknown> =>
     Promise.all(
       Array.from({ length: AT_ONCE }, (_, at) =>
@@ -46,7 +46,7 @@ test(`${COUNT} waiting starts take little heap each, and a new leader loads only
   expect(first.core.group.cachedRunCount).toBeLessThan(2);
   await first.core.close({ drainMs: 0 });
 
-  const second = await openCore(given);
+  const second = await openCore(options);
   await second.client.getRun("mail-0").signal("go");
   const next = second.client.getQueue("mail");
   for (;;) {

@@ -248,7 +248,7 @@ describeModes(MODES, (mode, test) => {
     expect(names.at(-1)).toBe("add");
   });
 
-  test("F4: a node that may not start writes nothing while it waits, and starts when the state allows", async () => {
+  test("a node that may not start writes nothing while it waits, and starts when the state allows", async () => {
     const gate = defineGraph<{ isOpen: boolean }, { open: void; pass: void }>({
       name: "gate",
       version: 1,
@@ -268,7 +268,7 @@ describeModes(MODES, (mode, test) => {
     expect((await run.describe()).historyLength).toBe(5);
   });
 
-  test("F5: a stopped graph starts no more nodes, and reports that it was stopped", async () => {
+  test("a stopped graph starts no more nodes, and reports that it was stopped", async () => {
     const long = defineGraph<object, { first: void; second: void }>({
       name: "long",
       version: 1,

@@ -318,25 +318,25 @@ describeModes(withPostgres(MODES), (mode, test) => {
   ])
     test(`scenario 97: nested scopes, outer shielded: ${outer}, inner shielded: ${inner}`, async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        const told: string[] = [];
-        const tell = (name: string, work: Promise<unknown>): Promise<unknown> =>
+        const reported: string[] = [];
+        const report = (name: string, work: Promise<unknown>): Promise<unknown> =>
           work.then(
-            () => told.push(`${name} done`),
-            () => told.push(`${name} cancelled`),
+            () => reported.push(`${name} done`),
+            () => reported.push(`${name} cancelled`),
           );
         await ctx.scope(
           "outer",
           (o) =>
             Promise.all([
-              tell("outer", o.sleep("1h")),
-              tell(
+              report("outer", o.sleep("1h")),
+              report(
                 "inner",
                 o.scope("inner", (i) => i.sleep("2h"), { shield: inner }),
               ),
             ]),
           { shield: outer },
         );
-        return told;
+        return reported;
       });
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);

@@ -78,11 +78,11 @@ export function withPostgres(modes: readonly Mode[]): readonly Mode[] {
 
 function three(
   name: ModeName,
-  { seed = 1, kills = false, ...given }: Omit<ClusterMode, "seed" | "kills"> & Partial<ClusterMode>,
+  { seed = 1, kills = false, ...rest }: Omit<ClusterMode, "seed" | "kills"> & Partial<ClusterMode>,
 ): Mode {
   const mode = kills ? `${name} SEED=${seed}` : name;
   const lateMs = kills ? FAILOVER_MS : LATE_MS;
-  return { mode, name, cluster: { ...given, seed, kills }, replay: given.replay, lateMs };
+  return { mode, name, cluster: { ...rest, seed, kills }, replay: rest.replay, lateMs };
 }
 
 /** The runtime methods that scenarios use, in any mode. */

@@ -52,16 +52,16 @@ describeModes(MODES, (mode, test) => {
     const news = defineWorkflow(
       { name: "news", version: 1, signals: { news: signal<string>() } },
       async (ctx) => {
-        const heard: string[] = [];
+        const received: string[] = [];
         ctx.onSignal("news", (_scoped, text) => {
-          heard.push(text);
+          received.push(text);
         });
         await ctx.runChild(child, "a");
         await ctx.step("tell", ({ client, idempotencyKey }) =>
           client.getRun(ctx.workflowId).signal("news", "step", { signalId: idempotencyKey }),
         );
-        await ctx.condition(() => heard.length === 3);
-        return heard;
+        await ctx.condition(() => received.length === 3);
+        return received;
       },
     );
     const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
@@ -104,17 +104,17 @@ describeModes(MODES, (mode, test) => {
 
   test("scenario 84: a parent sees its child's outcome, and can handle a failure", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
-      const told: (string | number | undefined)[] = [await ctx.runChild(page, "words")];
+      const reported: (string | number | undefined)[] = [await ctx.runChild(page, "words")];
       const failed = await errorOf(ctx.runChild(page, "damaged"));
-      told.push(failed.code, (failed.cause as Error).name);
-      told.push(((failed.cause as Error).cause as Error).message);
-      told.push((await errorOf(ctx.runChild(page, "late"))).code);
+      reported.push(failed.code, (failed.cause as Error).name);
+      reported.push(((failed.cause as Error).cause as Error).message);
+      reported.push((await errorOf(ctx.runChild(page, "late"))).code);
       const ended = await ctx.startChild(patient, undefined, { workflowId: "ended" });
-      told.push((await errorOf(ended.waitForCompletion())).code);
+      reported.push((await errorOf(ended.waitForCompletion())).code);
       const cancelled = await ctx.startChild(patient, undefined, { workflowId: "cancelled" });
       await cancelled.cancel({ reason: "enough" });
-      told.push((await errorOf(cancelled.waitForCompletion())).code);
-      return told;
+      reported.push((await errorOf(cancelled.waitForCompletion())).code);
+      return reported;
     });
     await using runtime = await open(parent, page, patient);
     const run = await runtime.startWorkflow(parent);

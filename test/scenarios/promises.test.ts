@@ -216,8 +216,8 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     const lock = defineWorkflow({ name: "lock", version: 1 }, async (ctx) => {
       for (let left = 3; left > 0; left -= 1) {
         const { id, value } = ctx.promise("free");
-        const asked = await ctx.waitForSignal<string>("ask");
-        await ctx.resolvePromise(asked, id);
+        const requested = await ctx.waitForSignal<string>("ask");
+        await ctx.resolvePromise(requested, id);
         await value;
       }
     });

@@ -142,12 +142,12 @@ describeModes(withPostgres(MODES), (mode, test) => {
 
   test("scenario 74: a query wakes no condition", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      let asked = 0;
+      let requested = 0;
       ctx.onQuery("ask", () => {
-        asked += 1;
-        return asked > 0;
+        requested += 1;
+        return requested > 0;
       });
-      return ctx.condition(() => asked > 0, { timeout: "1h" });
+      return ctx.condition(() => requested > 0, { timeout: "1h" });
     });
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow);

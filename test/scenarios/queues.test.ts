@@ -49,9 +49,9 @@ function mostAtOnce(spans: readonly Span[]): number {
 function startMany(
   runtime: ScenarioRuntime,
   workflow: typeof task,
-  given: { readonly count: number; readonly queueKey?: string; readonly priority?: number },
+  fields: { readonly count: number; readonly queueKey?: string; readonly priority?: number },
 ): Promise<WorkflowRun<string>[]> {
-  const { count, ...options } = given;
+  const { count, ...options } = fields;
   const name = `${options.queueKey ?? "run"}-${options.priority ?? 0}`;
   return Promise.all(
     Array.from({ length: count }, (_, at) =>

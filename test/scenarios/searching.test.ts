@@ -38,14 +38,16 @@ describeModes(MODES, (mode, test) => {
     const filter = { attributes: { customer: "c-1" } };
     const listed: RunSummary[] = [];
     let cursor: string | undefined;
-    let begun = 0;
+    let started = 0;
     do {
       const page = await runtime.listRuns(filter, { limit: 3, cursor });
       listed.push(...page.runs);
       cursor = page.nextCursor ?? undefined;
-      const more = Array.from({ length: NEWCOMERS / 4 }, (_, at) => start(at, `new-${begun + at}`));
-      if (begun < NEWCOMERS) await Promise.all(more);
-      begun += more.length;
+      const more = Array.from({ length: NEWCOMERS / 4 }, (_, at) =>
+        start(at, `new-${started + at}`),
+      );
+      if (started < NEWCOMERS) await Promise.all(more);
+      started += more.length;
     } while (cursor !== undefined);
     const odd = Array.from({ length: 10 }, (_, at) => `old-${19 - 2 * at}`);
     expect(listed.map(({ workflowId }) => workflowId)).toEqual(odd);
@@ -71,10 +73,10 @@ describeModes(MODES, (mode, test) => {
         attributes: { total: { below: 12 } },
       }),
     ).toEqual(["old-11", "old-10", "old-1"]);
-    for (const wanted of [old, { attributes: { total: { from: 3, below: 9 } } }]) {
+    for (const expected of [old, { attributes: { total: { from: 3, below: 9 } } }]) {
       const all: RunSummary[] = [];
       for (let next: string | null | undefined; next !== null; ) {
-        const page = await runtime.listRuns(wanted, { limit: 1000, cursor: next });
+        const page = await runtime.listRuns(expected, { limit: 1000, cursor: next });
         all.push(...page.runs);
         next = page.nextCursor;
       }
@@ -84,13 +86,13 @@ describeModes(MODES, (mode, test) => {
           names.map((name) => [name, names.filter((other) => other === name).length]),
         );
       };
-      expect(await runtime.countRuns(wanted)).toBe(all.length);
+      expect(await runtime.countRuns(expected)).toBe(all.length);
       const byStatus = counted(({ status }) => status);
-      expect(await runtime.countRuns(wanted, { by: "status" })).toEqual(byStatus);
+      expect(await runtime.countRuns(expected, { by: "status" })).toEqual(byStatus);
       const byName = counted(({ workflowName }) => workflowName);
-      expect(await runtime.countRuns(wanted, { by: "workflowName" })).toEqual(byName);
+      expect(await runtime.countRuns(expected, { by: "workflowName" })).toEqual(byName);
       const { failed } = byStatus;
-      expect(await runtime.countRuns({ ...wanted, status: "failed" })).toBe(failed);
+      expect(await runtime.countRuns({ ...expected, status: "failed" })).toBe(failed);
     }
     const byCustomer = await runtime.countRuns(old, { by: { attribute: "customer" } });
     expect(byCustomer).toEqual({ "c-0": 10, "c-1": 10 });

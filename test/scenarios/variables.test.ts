@@ -79,9 +79,9 @@ describeModes(MODES, (mode, test) => {
   });
 
   test("the next run gets a deposit whose handler is still assigning it", async () => {
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, given: number) => {
-      if (ctx.runNumber > 1) return given;
-      const balance = await ctx.replicatedVar("balance", given);
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, input: number) => {
+      if (ctx.runNumber > 1) return input;
+      const balance = await ctx.replicatedVar("balance", input);
       let isDone = false;
       ctx.onSignal<number>("deposit", async (_scope, cents) => {
         isDone = true;

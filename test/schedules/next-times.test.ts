@@ -18,8 +18,8 @@ async function timesOf(
   after: string,
   count: number,
 ): Promise<string[]> {
-  const asked = { after: Date.parse(after), count };
-  const times = await nextTimes({ ...HOURLY, ...timing }, asked);
+  const requested = { after: Date.parse(after), count };
+  const times = await nextTimes({ ...HOURLY, ...timing }, requested);
   return times.map((time) => new Date(time).toISOString().replace(/:00\.000Z$/, "Z"));
 }
 
@@ -152,10 +152,10 @@ test.each([
 
 test("jitter is deterministic, and never passes the next time", async () => {
   const timing = { ...HOURLY, jitterMs: 7_200_000 };
-  const asked = { after: Date.parse("2026-01-01T00:30Z"), count: 100 };
-  const due = await dueTimes(timing, "daily", asked);
-  expect(await dueTimes(timing, "daily", asked)).toEqual(due);
-  expect(await dueTimes(timing, "other", asked)).not.toEqual(due);
+  const requested = { after: Date.parse("2026-01-01T00:30Z"), count: 100 };
+  const due = await dueTimes(timing, "daily", requested);
+  expect(await dueTimes(timing, "daily", requested)).toEqual(due);
+  expect(await dueTimes(timing, "other", requested)).not.toEqual(due);
   const delays = due.map(({ time, dueAt }) => dueAt - time);
   expect(Math.min(...delays)).toBeGreaterThanOrEqual(0);
   expect(Math.max(...delays)).toBeLessThan(3_600_000);

@@ -55,8 +55,8 @@ test("each invalid option is reported with its value, and nothing is written", a
     ["schedule.corn", '"* * * * *"', { corn: "* * * * *" }],
   ];
   for (const [field, found, options] of wrong) {
-    const given = { scheduleId: "daily", ...options } as never;
-    const error = await errorOf(runtime.schedule(report, given));
+    const fields = { scheduleId: "daily", ...options } as never;
+    const error = await errorOf(runtime.schedule(report, fields));
     expect(error, JSON.stringify(options)).toMatchObject({ code: "ERR_INVALID_ARGUMENT", field });
     expect(error.message).toContain(`got ${found}`);
   }
@@ -69,8 +69,8 @@ test("an unregistered workflow and an invalid input are refused", async () => {
   const options = { scheduleId: "daily", every: "1h" } as const;
   const unknown = await errorOf(runtime.schedule("reprot", options));
   expect(unknown.code).toBe("ERR_WORKFLOW_NOT_REGISTERED");
-  const given = { ...options, input: 7 } as never;
-  expect((await errorOf(runtime.schedule(report, given))).code).toBe("ERR_VALIDATION_FAILED");
+  const fields = { ...options, input: 7 } as never;
+  expect((await errorOf(runtime.schedule(report, fields))).code).toBe("ERR_VALIDATION_FAILED");
   const large = { ...options, input: "x".repeat(600_000) };
   expect((await errorOf(runtime.schedule(report, large))).code).toBe("ERR_PAYLOAD_TOO_LARGE");
   expect((await runtime.listSchedules()).schedules).toEqual([]);

@@ -253,8 +253,8 @@ test.each([-1, 1])("times follow zone data that moves them by %d h", async (shif
   const schedule = await runtime.schedule(work, options);
   await runtime.sleep("1d");
   const { cronTimes } = cron;
-  vi.spyOn(cron, "cronTimes").mockImplementation((times, asked) =>
-    cronTimes({ ...times, timeZone: `Etc/GMT+${8 + shift}` }, asked),
+  vi.spyOn(cron, "cronTimes").mockImplementation((times, requested) =>
+    cronTimes({ ...times, timeZone: `Etc/GMT+${8 + shift}` }, requested),
   );
   await runtime.restart();
   const monday = 4 * 24 + 17 + shift;

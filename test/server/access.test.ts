@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { defineWorkflow } from "raftwork";
 import type { Role } from "raftwork/server";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { ROUTES } from "../../src/server/routes.ts";
-import { checkServeOptions, type ServeOptions } from "../../src/server/serve-options.ts";
-import { mayDo, newToken, ROLES, Tokens } from "../../src/server/tokens.ts";
+import { checkServeOptions, type ServeOptions } from "../../src/server/access/serve-options.ts";
+import { mayDo, newToken, ROLES, Tokens } from "../../src/server/access/tokens.ts";
+import { ROUTES } from "../../src/server/routes/routes.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { suiteDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
@@ -223,8 +223,8 @@ test("after ten invalid tokens from one address, invalid ones get 429 and valid 
 });
 
 test("a custom function authenticates requests", async () => {
-  const authenticate: NonNullable<ServeOptions["auth"]>["authenticate"] = (asked) => {
-    const name = asked.headers.get("x-user");
+  const authenticate: NonNullable<ServeOptions["auth"]>["authenticate"] = (requested) => {
+    const name = requested.headers.get("x-user");
     return name === null ? null : { name, role: "read" };
   };
   await using other = await openServed([waits], { auth: { authenticate, anonymous: "metrics" } });

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
-import { nodeMetrics } from "../../src/server/metrics.ts";
+import { nodeMetrics } from "../../src/server/stats/metrics.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 

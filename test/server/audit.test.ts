@@ -9,7 +9,7 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 import { verifyAudit } from "../../src/cli/audit.ts";
 import type { CommandError } from "../../src/cli/command-error.ts";
 import { defaultLogger } from "../../src/runtime/options/logging.ts";
-import { openAuditChain } from "../../src/server/audit-chain.ts";
+import { openAuditChain } from "../../src/server/access/audit-chain.ts";
 import type { Logger } from "../../src/util/logger.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { openServed } from "./support/served.ts";

@@ -65,8 +65,8 @@ test("signals, queries and updates reach the run, repeated ones once", async () 
   const added = await served.post("/runs/c-2/updates/add", { input: "tea" }, key);
   const again = await served.post("/runs/c-2/updates/add", { input: "tea" }, key);
   expect([added.body, again.body]).toEqual([{ value: 1 }, { value: 1 }]);
-  const asked = await served.post("/runs/c-2/queries/items", { input: "items" });
-  expect([asked.status, asked.body]).toEqual([200, { value: "1 items" }]);
+  const requested = await served.post("/runs/c-2/queries/items", { input: "items" });
+  expect([requested.status, requested.body]).toEqual([200, { value: "1 items" }]);
   const date = { json: "1970-01-01T00:00:00.000Z", meta: { values: ["Date"] } };
   const paid = await served.post("/runs/c-2/signals/paid?values=exact", { payload: date });
   expect([paid.status, paid.text]).toEqual([204, ""]);

@@ -2,7 +2,7 @@
 // node and its HTTP API.
 import { defineQueue, defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
-import type { CausesAnswer, RunsAnswer } from "../../src/server/answers.ts";
+import type { CausesAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";

@@ -1,7 +1,7 @@
 /** Goal: heartbeats keep proxies from closing the change feed. Method: the feed alone, with fake timers. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ChangeFeed } from "../../src/server/changes.ts";
-import type { ServedNode } from "../../src/server/served-node.ts";
+import type { ServedNode } from "../../src/server/base/served-node.ts";
+import { ChangeFeed } from "../../src/server/reads/changes.ts";
 import type { RunWatcher } from "../../src/workflow/calls/run-waits.ts";
 
 beforeEach(() => {
@@ -15,8 +15,8 @@ test("a reader of an idle run gets heartbeats while other runs are active", asyn
   let watcher: Pick<RunWatcher, "runBlocked"> = {};
   const group = {
     watchers: {
-      add: (given: RunWatcher) => {
-        watcher = given;
+      add: (input: RunWatcher) => {
+        watcher = input;
         return () => {};
       },
     },

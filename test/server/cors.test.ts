@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ServeOptions, serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { newToken } from "../../src/server/tokens.ts";
+import { newToken } from "../../src/server/access/tokens.ts";
 import { suiteDirectory } from "../support/directories.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 

@@ -1,8 +1,8 @@
 /** Goal: third-party tools accept the OpenAPI document. Method: an independent validator, and a check that every route is in it. */
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
-import { apiDocument } from "../../src/server/api-document.ts";
-import { ROUTES } from "../../src/server/routes.ts";
+import { apiDocument } from "../../src/server/routes/api-document.ts";
+import { ROUTES } from "../../src/server/routes/routes.ts";
 import { openServed } from "./support/served.ts";
 
 test("the document is valid OpenAPI 3.1 and has every route", async () => {

@@ -3,7 +3,7 @@ import { defineWorkflow } from "raftwork";
 import type { HealthAnswer } from "raftwork/server";
 import * as v from "valibot";
 import { expect, test } from "vitest";
-import { healthAnswer } from "../../src/server/health.ts";
+import { healthAnswer } from "../../src/server/stats/health.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { type Got, got, openServed, type Served } from "./support/served.ts";
 

@@ -3,10 +3,10 @@ import { defineWorkflow, signal } from "raftwork";
 import type { HistoryAnswer, HistoryEventAnswer, RunAnswer, RunsAnswer } from "raftwork/server";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { previewOf, shownPayloads } from "../../src/http/values.ts";
 import { encodePayload, encodeWithNotes } from "../../src/model/values/payload-codec.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
-import { historyAnswer, runAnswer } from "../../src/server/answer-schemas.ts";
-import { previewOf, shownPayloads } from "../../src/server/values.ts";
+import { historyAnswer, runAnswer } from "../../src/server/base/answer-schemas.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const LONG = "x".repeat(600_000);

@@ -5,7 +5,7 @@
 import { defineWorkflow, NoQuorumError, type ReadOptions, type WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { StateHost } from "../../src/workflow/apply/state-host.ts";
+import { ApplyLoop } from "../../src/workflow/apply/apply-loop.ts";
 import { collect } from "../support/promises.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
@@ -18,7 +18,7 @@ beforeAll(async () => {
   served = await openServed([greet]);
   await served.runtime.runWorkflow(greet, undefined, { workflowId: "g" });
   await served.runtime.schedule(greet, { scheduleId: "yearly", every: "365d" });
-  vi.spyOn(StateHost.prototype, "caughtUp").mockRejectedValue(new NoQuorumError({ group: 0 }));
+  vi.spyOn(ApplyLoop.prototype, "caughtUp").mockRejectedValue(new NoQuorumError({ group: 0 }));
 });
 afterAll(async () => {
   vi.restoreAllMocks();

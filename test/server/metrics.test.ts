@@ -6,7 +6,7 @@ import { defineWorkflow } from "raftwork";
 import { serve } from "raftwork/server";
 import { expect, test, vi } from "vitest";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
-import { nodeMetrics, RunCounts } from "../../src/server/metrics.ts";
+import { nodeMetrics, RunCounts } from "../../src/server/stats/metrics.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 
@@ -129,10 +129,10 @@ test("cluster-wide metrics are correct when summed over all nodes", async () => 
     for (const nodeId of nodes) {
       const metric = nodeMetrics(cluster.core(nodeId)).find((one) => one.name === name);
       const samples = await cluster.wait(Promise.resolve(metric?.samples() ?? []));
-      const wanted = samples.filter((one) =>
+      const expected = samples.filter((one) =>
         Object.entries(labels).every(([label, value]) => one.labels[label] === value),
       );
-      for (const { value } of wanted) sum += value;
+      for (const { value } of expected) sum += value;
     }
     return sum;
   };

@@ -5,7 +5,7 @@
 import { defineWorkflow } from "raftwork";
 import type { HistoryAnswer, RunsAnswer, StartedAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { decodePart } from "../../src/server/paths.ts";
+import { decodePart } from "../../src/server/base/paths.ts";
 import type { Logger } from "../../src/util/logger.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { asTerminalText } from "../../src/util/terminal-text.ts";

@@ -2,7 +2,7 @@
 import { get } from "node:http";
 import { defineWorkflow } from "raftwork";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { HEARTBEAT_MS, jsonLinesResponse } from "../../src/server/streaming.ts";
+import { HEARTBEAT_MS, jsonLinesResponse } from "../../src/server/base/streaming.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => ctx.sleep("1d"));

@@ -2,8 +2,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { checkServeOptions } from "../../src/server/serve-options.ts";
-import { newToken, Tokens } from "../../src/server/tokens.ts";
+import { checkServeOptions } from "../../src/server/access/serve-options.ts";
+import { newToken, Tokens } from "../../src/server/access/tokens.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { suiteDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";

@@ -5,7 +5,7 @@ import { recordHistory } from "raftwork/testing";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { parseRecording } from "../../src/model/recorded-history.ts";
-import * as schemas from "../../src/server/answer-schemas.ts";
+import * as schemas from "../../src/server/base/answer-schemas.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
 

@@ -12,8 +12,8 @@ import {
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { failureOf } from "../../src/model/failure.ts";
-import { runAnswer } from "../../src/server/answer-schemas.ts";
-import { stackOf } from "../../src/server/stacks.ts";
+import { runAnswer } from "../../src/server/base/answer-schemas.ts";
+import { stackOf } from "../../src/server/reads/stacks.ts";
 import { bought, officeWorkflows } from "../page/office.ts";
 import { busyShopWorkflows } from "../page/shop.ts";
 import { openThreeNodes } from "../page/three-nodes.ts";

@@ -2,8 +2,8 @@
 import { defineWorkflow } from "raftwork";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { listRequest } from "../../src/api/list-request.ts";
+import type { RunCountsAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
-import type { RunCountsAnswer, RunsAnswer } from "../../src/server/answers.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
 

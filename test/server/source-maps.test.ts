@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { buildSync } from "esbuild";
 import { afterAll, expect, test } from "vitest";
 import { failureOf } from "../../src/model/failure.ts";
-import { stackOf } from "../../src/server/stacks.ts";
+import { stackOf } from "../../src/server/reads/stacks.ts";
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), "raftwork-maps-")));
 afterAll(() => rmSync(directory, { recursive: true }));

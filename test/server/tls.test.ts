@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { request } from "node:https";
 import { expect, test } from "vitest";
-import { checkAuthority, checkServeOptions } from "../../src/server/serve-options.ts";
+import { checkAuthority, checkServeOptions } from "../../src/server/access/serve-options.ts";
 import { openServed } from "./support/served.ts";
 
 const read = (name: string): string =>

@@ -7,8 +7,8 @@ import { runHostSeed } from "./host/run-seed.ts";
 import { KNOWN_EVENTS, KNOWN_SEEDS } from "./mutants/known-seeds.ts";
 import { MUTANTS } from "./mutants/mutants.ts";
 
-function knownSeeds(wanted: "core" | "host"): number[] {
-  const seeds = MUTANTS.filter(({ simulator = "core" }) => simulator === wanted).flatMap(
+function knownSeeds(expected: "core" | "host"): number[] {
+  const seeds = MUTANTS.filter(({ simulator = "core" }) => simulator === expected).flatMap(
     ({ name }) => KNOWN_SEEDS[name] ?? [],
   );
   return [...new Set(seeds)];

@@ -57,7 +57,7 @@ const totals = {
   runs: 0,
   effects: 0,
   elsewhere: 0,
-  lives: 0,
+  boots: 0,
   terms: 0,
 };
 for (let seed = from; seed < from + count && performance.now() < until; seed += 1) {
@@ -78,7 +78,7 @@ for (let seed = from; seed < from + count && performance.now() < until; seed += 
   totals.runs += summary.runs;
   totals.effects += summary.effects;
   totals.elsewhere += summary.elsewhere;
-  totals.lives += summary.lives;
+  totals.boots += summary.boots;
   totals.terms += summary.terms;
   if (values.seed !== undefined) console.log(JSON.stringify(summary));
 }
@@ -86,6 +86,6 @@ const seconds = (performance.now() - startedAt) / 1000;
 console.log(
   `${totals.seeds} seeds from ${from}, ${totals.events} events in ${seconds.toFixed(1)} s: ` +
     `${(totals.seeds / seconds).toFixed(1)} seeds/s, ${(totals.events / seconds).toFixed(0)} events/s; ` +
-    `${totals.lives} lives of nodes, ${totals.terms} leaders, ${totals.committed} entries committed, ` +
+    `${totals.boots} boots of nodes, ${totals.terms} leaders, ${totals.committed} entries committed, ` +
     `${totals.runs} runs, ${totals.effects} effects, ${totals.elsewhere} steps not on their leader`,
 );

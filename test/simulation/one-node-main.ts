@@ -17,14 +17,14 @@ const { values } = parseArgs({
 const from = Number(values.seed ?? values.from);
 const seeds = values.seed === undefined ? Number(values.seeds) : 1;
 const deadline = performance.now() + Number(values.seconds) * 1000;
-const totals = { seeds: 0, lives: 0, runs: 0, effects: 0 };
+const totals = { seeds: 0, boots: 0, runs: 0, effects: 0 };
 const points = new Map<string, number>();
 const startedAt = performance.now();
 
 for (let seed = from; seed < from + seeds && performance.now() < deadline; seed += 1) {
   const report = await runSeed(seed);
   totals.seeds += 1;
-  totals.lives += report.lives;
+  totals.boots += report.boots;
   totals.runs += report.runs;
   totals.effects += report.effects;
   for (const point of report.crashPoints) points.set(point, (points.get(point) ?? 0) + 1);
@@ -36,7 +36,7 @@ for (let seed = from; seed < from + seeds && performance.now() < deadline; seed 
 }
 const seconds = (performance.now() - startedAt) / 1000;
 console.log(
-  `one-node simulation: ${totals.seeds} seeds from ${from}, ${totals.lives} lives, ${totals.runs} runs, ` +
+  `one-node simulation: ${totals.seeds} seeds from ${from}, ${totals.boots} boots, ${totals.runs} runs, ` +
     `${totals.effects} effects, no violation, ${(totals.seeds / seconds).toFixed(1)} seeds/s`,
 );
 console.log(`crash points: ${[...points].map(([point, count]) => `${point} ${count}`).join(", ")}`);

@@ -34,13 +34,13 @@ export class OutsideWorld {
   /** What each run saw, by position. */
   readonly #seen = new Map<string, string[]>();
   readonly #results = new Map<string, string>();
-  #life = 0;
+  #boot = 0;
 
   constructor(scheduler: Scheduler) {
     this.#scheduler = scheduler;
   }
 
-  /** Effects in all lives. */
+  /** Effects in all boots. */
   get effectCount(): number {
     let count = 0;
     for (const times of this.effects.values()) count += times;
@@ -48,14 +48,14 @@ export class OutsideWorld {
   }
 
   /** A process died and another one begins. */
-  nextLife(): void {
-    this.#life += 1;
+  nextBoot(): void {
+    this.#boot += 1;
   }
 
   /** A step's side effect. What it returns differs each time, so that a lost result is seen. */
   async perform(effect: Effect): Promise<string> {
     const { idempotencyKey, workflowId, name, attempt, delayMs } = effect;
-    const life = this.#life;
+    const boot = this.#boot;
     if (this.#settledKeys.has(idempotencyKey)) {
       this.violations.push(
         `${workflowId} ${name}: attempt ${attempt} after its result was consumed`,
@@ -76,12 +76,12 @@ export class OutsideWorld {
         this.#scheduler.setTimeout(resolve, delayMs);
       });
     }
-    const result = `${name} ${idempotencyKey} of ${workflowId} in life ${life}, time ${times}, attempt ${attempt}`;
+    const result = `${name} ${idempotencyKey} of ${workflowId} in boot ${boot}, time ${times}, attempt ${attempt}`;
     this.#keyOfResult.set(result, idempotencyKey);
     return result;
   }
 
-  /** A run's function went past its `position`-th observation, in this life or a former one. */
+  /** A run's function went past its `position`-th observation, in this boot or a former one. */
   consumed(workflowId: string, position: number, value: unknown): void {
     const text = JSON.stringify(value) ?? "undefined";
     const seen = this.#seen.get(workflowId) ?? [];
@@ -112,11 +112,11 @@ export class OutsideWorld {
     this.#signalled.set(workflowId, payloads.add(payload));
   }
 
-  /** A life is over and this is on the disk (null: nothing yet): whatever was acknowledged must be there. */
+  /** A boot is over and this is on the disk (null: nothing yet): whatever was acknowledged must be there. */
   async committed(log: CommittedLog | null): Promise<void> {
     if (log !== null) this.violations.push(...(await this.history.take(log)));
     const missing = (what: string): void => {
-      this.violations.push(`life ${this.#life}: ${what} was acknowledged and is not committed`);
+      this.violations.push(`boot ${this.#boot}: ${what} was acknowledged and is not committed`);
     };
     const { runs, settledKeys } = this.history;
     for (const workflowId of this.#started) {

@@ -26,7 +26,7 @@ describe("one node that crashes repeatedly", () => {
     expect(points).toContain("at a moment");
     const sum = (of: (report: SeedReport) => number): number =>
       reports.reduce((total, report) => total + of(report), 0);
-    expect(sum(({ lives }) => lives)).toBeGreaterThan(2 * SEEDS);
+    expect(sum(({ boots }) => boots)).toBeGreaterThan(2 * SEEDS);
     expect(sum(({ effects }) => effects)).toBeGreaterThan(5 * SEEDS);
   });
 

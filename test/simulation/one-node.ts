@@ -7,7 +7,7 @@
  * below the runtime read the disk: its state plus the log after it must equal the same log applied to an empty machine.
  */
 import { RunEndedError } from "../../src/errors/index.ts";
-import { RETENTION } from "../../src/model/limits.ts";
+import { RETENTION } from "../../src/model/base/limits.ts";
 import { checkExecution } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { JOURNAL_FILE_BYTES } from "../../src/storage/journal/journal.ts";
@@ -24,7 +24,7 @@ import { OutsideWorld } from "./one-node-world.ts";
 /** What a seed led to. */
 export interface SeedReport {
   readonly seed: number;
-  readonly lives: number;
+  readonly boots: number;
   readonly runs: number;
   readonly effects: number;
   readonly crashPoints: readonly string[];
@@ -56,7 +56,7 @@ class Simulation {
   readonly #disk: MemoryDisk;
   readonly #inputs: readonly ProgramInput[];
   readonly #crashPoints = new Set<string>();
-  #lives = 0;
+  #boots = 0;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -81,10 +81,10 @@ class Simulation {
   async run(): Promise<void> {
     const deaths = this.#random.below(7);
     for (let death = 0; death < deaths; death += 1) {
-      const hasDied = await this.#life({ mustDie: true });
+      const hasDied = await this.#boot({ mustDie: true });
       if (!hasDied) break;
     }
-    await this.#life({ mustDie: false });
+    await this.#boot({ mustDie: false });
   }
 
   report(): SeedReport {
@@ -94,7 +94,7 @@ class Simulation {
     }
     return {
       seed: this.#seed,
-      lives: this.#lives,
+      boots: this.#boots,
       runs: this.#inputs.length,
       effects: this.#world.effectCount,
       crashPoints: [...this.#crashPoints],
@@ -104,9 +104,9 @@ class Simulation {
   }
 
   /** One life of the process, from its start to its death or to the end of all runs. True when it died. */
-  async #life({ mustDie }: { mustDie: boolean }): Promise<boolean> {
-    this.#lives += 1;
-    this.#world.nextLife();
+  async #boot({ mustDie }: { mustDie: boolean }): Promise<boolean> {
+    this.#boots += 1;
+    this.#world.nextBoot();
     let isDead = false;
     const die = (): void => {
       isDead = true;
@@ -150,9 +150,9 @@ class Simulation {
     });
     if (failure !== null && !isDead) {
       const text = failure instanceof Error ? (failure.stack ?? failure.message) : "no error";
-      this.#world.violations.push(`life ${this.#lives} failed: ${text}`);
+      this.#world.violations.push(`boot ${this.#boots} failed: ${text}`);
     } else if (end !== "condition") {
-      this.#world.violations.push(`life ${this.#lives} stands still (${end})`);
+      this.#world.violations.push(`boot ${this.#boots} stands still (${end})`);
     }
     await this.#bury(core, () => isDead);
     // A crash point that was not reached is not for those who read what is committed.
@@ -189,7 +189,7 @@ class Simulation {
   }
 
   async #open(): Promise<WorkflowRuntime> {
-    const random = new SeededRandom(this.#seed + this.#lives);
+    const random = new SeededRandom(this.#seed + this.#boots);
     const replay = this.#seed % 3 === 0 ? "always" : "onEviction";
     const idleEviction = this.#seed % 2 === 0 ? 5 : 60_000;
     return openRuntime({
@@ -221,7 +221,7 @@ class Simulation {
     this.#world.ended(workflowId, result);
   }
 
-  /** Sends the same signals in every life, under the same ids: each counts once. */
+  /** Sends the same signals in every boot, under the same ids: each counts once. */
   async #signal(core: WorkflowRuntime, workflowId: string): Promise<void> {
     for (let count = 0; count < SIGNALS; count += 1) {
       await new Promise<void>((resolve) => {
@@ -256,7 +256,7 @@ class Simulation {
       .catch((error: unknown) => {
         const text = error instanceof Error ? (error.stack ?? error.message) : "no error";
         this.#world.violations.push(
-          `the disk could not be read after life ${this.#lives}: ${text}`,
+          `the disk could not be read after boot ${this.#boots}: ${text}`,
         );
       })
       .finally(() => {

@@ -5,7 +5,7 @@ import { EMPTY_CONF_STATE, makeEntry, makeMessage, NO_BYTES } from "../../src/ra
 import { Disk } from "./core/disk.ts";
 import { CheckpointQueue, EVENT } from "./core/event-queue.ts";
 import { encodeOperation, Machine, type Operation } from "./core/machine.ts";
-import { diceFor } from "./core/random.ts";
+import { randomFor } from "./core/random.ts";
 import { applyPatch } from "./mutants/build.ts";
 
 describe("the event queue", () => {
@@ -36,13 +36,13 @@ describe("the event queue", () => {
 
 describe("random numbers", () => {
   test("of one purpose do not depend on those of another", () => {
-    const first = diceFor(5, "network");
-    const again = diceFor(5, "network");
-    diceFor(5, "disk").next();
+    const first = randomFor(5, "network");
+    const again = randomFor(5, "network");
+    randomFor(5, "disk").next();
     expect([again.next(), again.next()]).toEqual([first.next(), first.next()]);
-    expect(diceFor(5, "disk").next()).not.toBe(diceFor(5, "network").next());
-    expect(diceFor(6, "disk").next()).not.toBe(diceFor(5, "disk").next());
-    expect(diceFor(2 ** 40 + 5, "disk").next()).not.toBe(diceFor(5, "disk").next());
+    expect(randomFor(5, "disk").next()).not.toBe(randomFor(5, "network").next());
+    expect(randomFor(6, "disk").next()).not.toBe(randomFor(5, "disk").next());
+    expect(randomFor(2 ** 40 + 5, "disk").next()).not.toBe(randomFor(5, "disk").next());
   });
 });
 

@@ -9,8 +9,8 @@ import { Readable } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { BackupInvalidError } from "../../src/errors/index.ts";
-import { COMMAND_LEVEL } from "../../src/model/command-levels.ts";
-import type { StateRow } from "../../src/model/state-reader.ts";
+import { COMMAND_LEVEL } from "../../src/model/commands/command-levels.ts";
+import type { StateRow } from "../../src/model/state/state-reader.ts";
 import {
   type BackupHeader,
   BackupReader,

@@ -169,7 +169,7 @@ describe("random flushes, crashes and reopenings", () => {
       faults: { slowWriteRatio: 0.1, slowWriteDelayMs: 1 },
     });
     const journal = newJournal();
-    for (let life = 0; life < 6; life += 1) {
+    for (let boot = 0; boot < 6; boot += 1) {
       const flushes = journal.acknowledged.flush + 5 + random.below(20);
       if (random.below(2) === 0) {
         await work(disk, journal, { random, flushes });

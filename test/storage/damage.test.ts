@@ -28,11 +28,11 @@ let closed: Template;
 let killed: Template;
 
 beforeAll(async () => {
-  closed = await makeTemplate({ seed: 1, isClosed: true, lives: [12, 12, 12] });
+  closed = await makeTemplate({ seed: 1, isClosed: true, boots: [12, 12, 12] });
   killed = await makeTemplate({
     seed: 2,
     isClosed: false,
-    lives: [10, 20],
+    boots: [10, 20],
     watermarkIntervalMs: 1_000_000,
   });
 });

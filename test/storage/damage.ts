@@ -61,7 +61,7 @@ export interface TemplateOptions {
   /** True if closed cleanly; false if the process was killed. */
   readonly isClosed: boolean;
   /** Number of flushes in each run of the process. Each opening turns the previous write-ahead file into a table. */
-  readonly lives: readonly number[];
+  readonly boots: readonly number[];
   readonly writeBufferBytes?: number;
   readonly watermarkIntervalMs?: number;
   readonly entryDataBytesMax?: number;
@@ -88,7 +88,7 @@ export async function makeTemplate(options: TemplateOptions): Promise<Template> 
 }
 
 async function fillTemplate(dataDir: string, options: TemplateOptions): Promise<Template> {
-  const { lives, isClosed, flushesPerSave = 1, unsavedFlushes = 0 } = options;
+  const { boots, isClosed, flushesPerSave = 1, unsavedFlushes = 0 } = options;
   const random = new SeededRandom(options.seed);
   const logs = new Map<number, AcknowledgedLog>();
   const states = new Map<number, AcknowledgedState>();
@@ -101,9 +101,9 @@ async function fillTemplate(dataDir: string, options: TemplateOptions): Promise<
   };
   let files: Files = new Map();
   let newest = { newestFlush: 0, newestSave: 0 };
-  for (const [life, flushes] of lives.entries()) {
+  for (const [boot, flushes] of boots.entries()) {
     const { node, settled } = await openSettled(dataDir, options);
-    if (life === 0) {
+    if (boot === 0) {
       await node.initialise(IDENTITY);
       await node.createGroup({ group: 1, replicaId: 7, confState: ALONE });
       logs.set(2, now);
@@ -116,7 +116,7 @@ async function fillTemplate(dataDir: string, options: TemplateOptions): Promise<
       now = await saveOnce(node, now, random);
       states.set(node.saveNumber, now);
     }
-    const isLast = life === lives.length - 1;
+    const isLast = boot === boots.length - 1;
     for (let count = isLast ? unsavedFlushes : 0; count > 0; count -= 1) {
       now = await flushOnce(node, now, random, options.entryDataBytesMax ?? 200);
       logs.set(node.flushNumber, now);

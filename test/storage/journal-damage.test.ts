@@ -26,10 +26,10 @@ const journalFileBytes = 3000;
 const watermarkIntervalMs = 1_000_000;
 
 beforeAll(async () => {
-  closed = await makeTemplate({ seed: 1, isClosed: true, lives: [12, 12, 12], journalFileBytes });
+  closed = await makeTemplate({ seed: 1, isClosed: true, boots: [12, 12, 12], journalFileBytes });
   const options = { isClosed: false, watermarkIntervalMs, journalFileBytes };
-  killed = await makeTemplate({ ...options, seed: 2, lives: [10, 20], unsavedFlushes: 3 });
-  behind = await makeTemplate({ ...options, seed: 3, lives: [2], unsavedFlushes: 25 });
+  killed = await makeTemplate({ ...options, seed: 2, boots: [10, 20], unsavedFlushes: 3 });
+  behind = await makeTemplate({ ...options, seed: 3, boots: [2], unsavedFlushes: 25 });
 });
 
 /** Names of the files that have frames, in order; a preallocated file has none. */

@@ -49,12 +49,12 @@ function fullAfter(bytes: number): { readonly written: number } {
   const room = { written: 0 };
   const write = Reflect.get(OpenFile.prototype, "write");
   onTestFinished(() => void (OpenFile.prototype.write = write));
-  OpenFile.prototype.write = function replaced(this: OpenFile, given, position) {
-    if (room.written + given.length > bytes) {
+  OpenFile.prototype.write = function replaced(this: OpenFile, input, position) {
+    if (room.written + input.length > bytes) {
       return Promise.reject(Object.assign(new Error("no room"), { code: "ENOSPC" }));
     }
-    room.written += given.length;
-    return write.call(this, given, position);
+    room.written += input.length;
+    return write.call(this, input, position);
   };
   return room;
 }
@@ -68,7 +68,7 @@ type Given<Name extends Replaced> = Name extends "write"
 /** Replaces a function of node:fs until the test ends; `replacement` receives the real one. */
 function replace<Name extends Replaced>(
   name: Name,
-  replacement: (real: (typeof fs)[Name], given: Given<Name>) => unknown,
+  replacement: (real: (typeof fs)[Name], input: Given<Name>) => unknown,
 ): void {
   const real = fs[name];
   const set = (put: unknown): void => {
@@ -76,7 +76,7 @@ function replace<Name extends Replaced>(
     syncBuiltinESMExports();
   };
   onTestFinished(() => set(real));
-  set((...given: Given<Name>) => replacement(real, given));
+  set((...args: Given<Name>) => replacement(real, args));
 }
 
 describe("on disk", () => {
@@ -93,9 +93,9 @@ describe("on disk", () => {
     await using journal = openOnDisk(directoryOf());
     await journal.create(1, 100_000);
     const lengths: number[] = [];
-    replace("write", (real, given) => {
-      lengths.push(given[3]);
-      real(...given);
+    replace("write", (real, input) => {
+      lengths.push(input[3]);
+      real(...input);
     });
     await journal.write(1, 3, new Uint8Array(50_000));
     await journal.write(1, 3, new Uint8Array(5));
@@ -262,14 +262,14 @@ describe("on disk", () => {
     const journal = openOnDisk(directory);
     const opened: number[] = [];
     const closed: number[] = [];
-    replace("openSync", (real, given) => {
-      const descriptor = real(...given);
-      if (String(given[0]).startsWith(directory)) opened.push(descriptor);
+    replace("openSync", (real, input) => {
+      const descriptor = real(...input);
+      if (String(input[0]).startsWith(directory)) opened.push(descriptor);
       return descriptor;
     });
-    replace("closeSync", (real, given) => {
-      if (opened.includes(given[0])) closed.push(given[0]);
-      real(...given);
+    replace("closeSync", (real, input) => {
+      if (opened.includes(input[0])) closed.push(input[0]);
+      real(...input);
     });
     for (const file of [1, 2, 3, 4]) await journal.create(file, 10);
     for (const file of [1, 2]) await journal.write(file, 0, bytesOf("x"));
@@ -412,7 +412,7 @@ describe("in memory", () => {
       const parts: number[] = [];
       const { disk, journal } = await withFile(seed);
       let process = journal;
-      for (let life = 0; life < 20; life += 1) {
+      for (let boot = 0; boot < 20; boot += 1) {
         disk.journal.set(1, new Uint8Array(20));
         void process.write(1, 0, BYTES);
         disk.crash();

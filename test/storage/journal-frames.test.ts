@@ -20,7 +20,7 @@ describe("intact frames that are inconsistent are reported as corruption:", () =
   const third = append({ number: 3, saved: 2, parts: [log] });
   const base = (fields: object): JournalAppend["base"] => ({
     identity: IDENTITY,
-    groups: [{ group: 1, hardState, toldIndex: 1, last: { index: 5, term: 2 }, ...fields }],
+    groups: [{ group: 1, hardState, notifiedIndex: 1, last: { index: 5, term: 2 }, ...fields }],
   });
   /** Changes to the flush that follows a valid first file. */
   const flushes: { name: string; change: Partial<JournalAppend>; message: RegExp }[] = [

@@ -93,7 +93,7 @@ class Twin {
   }
 
   /** Runs one process until it closes or crashes, then verifies the disk. */
-  async life(): Promise<void> {
+  async boot(): Promise<void> {
     const steps = 5 + this.#random.below(30);
     if (this.#random.below(3) === 0) {
       await this.#work(steps);
@@ -291,9 +291,9 @@ class Twin {
         group,
         ...matched(logs.get(group), state),
       }));
-      const told = found.every(({ isTold }) => isTold) ? 0 : 1;
+      const reported = found.every(({ isTold }) => isTold) ? 0 : 1;
       const isIt =
-        flush + told === reached &&
+        flush + reported === reached &&
         found.every(({ group, log }) => node.group(group).lastIndex() === lastOf(log).index);
       if (!isIt) continue;
       this.#logs.set(reached, new Map(found.map(({ group, log }) => [group, log])));
@@ -360,7 +360,7 @@ describe("random flushes, saves, snapshots, crashes and reopenings", () => {
     "match a naive model while files are created and removed (SEED=%d)",
     async (seed) => {
       const twin = new Twin(seed);
-      for (let life = 0; life < 25; life += 1) await twin.life();
+      for (let boot = 0; boot < 25; boot += 1) await twin.boot();
       expect(twin.made).toBeGreaterThan(50);
       expect(twin.crashes).toBeGreaterThan(2);
       expect(twin.firstFile).toBeGreaterThan(2);

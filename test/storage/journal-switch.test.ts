@@ -80,7 +80,7 @@ describe("a crash between the switch to a snapshot and its journal record", () =
     async ({ install, hardState }) => {
       const disk = await switched(install);
       const before = lastOf(disk).number;
-      for (let life = 0; life < 3; life += 1) {
+      for (let boot = 0; boot < 3; boot += 1) {
         const node = await NodeStore.open(await disk.open(), OPTIONS);
         const group = node.group(1);
         expect([group.firstIndex(), group.lastIndex(), group.appliedIndex]).toEqual([51, 50, 50]);

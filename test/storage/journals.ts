@@ -57,7 +57,7 @@ export function append(fields: Partial<JournalAppend>): JournalAppend {
 /** Returns a part of group 1 with defaults for the fields that are not given. */
 export function written(fields: Partial<JournalPart>): JournalPart {
   const hardState = { term: 1, vote: 0, commit: 1 };
-  return { group: 1, hardState, toldIndex: 1, origin: null, entries: [], ...fields };
+  return { group: 1, hardState, notifiedIndex: 1, origin: null, entries: [], ...fields };
 }
 
 /** Returns the first two flushes of a node with group 1, followed by `more`. */

@@ -28,7 +28,7 @@ async function writeAndKill(dataDir: string, flushes: number): Promise<Acknowled
 test.each(seeds(2))("nothing acknowledged is lost over five kills (SEED=%d)", async (seed) => {
   const random = new SeededRandom(seed);
   const dataDir = temporaryDirectory();
-  for (let life = 0; life < 5; life += 1) {
+  for (let boot = 0; boot < 5; boot += 1) {
     const acknowledged = await writeAndKill(dataDir, 1 + random.below(600));
     const node = await NodeStore.open(await LevelBackend.open({ dataDir }));
     // One flush may have been in flight.

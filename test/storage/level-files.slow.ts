@@ -156,12 +156,12 @@ describe("a log file", () => {
   test.each(seeds(4))(
     "of many blocks with a bit flipped is damaged, or reads the same (SEED=%d)",
     (seed) => {
-      const dice = new SeededRandom(seed);
+      const rng = new SeededRandom(seed);
       const intact = scan(file);
       for (let round = 0; round < 300; round += 1) {
-        const at = dice.below(file.length);
+        const at = rng.below(file.length);
         const damaged = Buffer.from(file);
-        damaged[at] = (damaged[at] ?? 0) ^ (1 << dice.below(8));
+        damaged[at] = (damaged[at] ?? 0) ^ (1 << rng.below(8));
         const found = scan(damaged);
         if (typeof found !== "string") expect(found).toEqual(intact);
       }
@@ -186,9 +186,9 @@ describe("a log file", () => {
   test.each(seeds(4))(
     "of many blocks truncated anywhere is torn, never damaged (SEED=%d)",
     (seed) => {
-      const dice = new SeededRandom(seed);
+      const rng = new SeededRandom(seed);
       for (let round = 0; round < 100; round += 1) {
-        const found = scan(file.subarray(0, dice.below(file.length)));
+        const found = scan(file.subarray(0, rng.below(file.length)));
         if (typeof found === "string") throw new Error(found);
         // vitest's own comparison takes milliseconds for each of these.
         const whole = payloads.slice(0, found.records);
@@ -234,10 +234,10 @@ describe("a log file", () => {
 /** A real database with several tables and a write-ahead file; its directory. */
 async function realDatabase(): Promise<string> {
   const dataDir = temporaryDirectory();
-  for (let life = 0; life < 3; life += 1) {
+  for (let boot = 0; boot < 3; boot += 1) {
     const backend = await LevelBackend.open({ dataDir });
     for (let batch = 0; batch < 10; batch += 1) {
-      const keys = Array.from({ length: 10 }, (_, at) => `key/${life}/${batch}/${at}`);
+      const keys = Array.from({ length: 10 }, (_, at) => `key/${boot}/${batch}/${at}`);
       await backend.keyValue.write({ keys, values: keys.map((key) => bytesOf(key.repeat(5))) });
     }
     await backend.close();

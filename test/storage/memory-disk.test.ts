@@ -113,7 +113,7 @@ describe("faults", () => {
     const run = async (seed: number): Promise<string> => {
       const disk = new MemoryDisk({ seed, faults: { failWriteRatio: 0.3 } });
       const outcomes: string[] = [];
-      for (let life = 0; life < 20; life += 1) {
+      for (let boot = 0; boot < 20; boot += 1) {
         const backend = await disk.open();
         outcomes.push(
           await backend.keyValue.write(ROWS).then(

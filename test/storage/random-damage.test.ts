@@ -20,11 +20,11 @@ let killed: Template;
 const journalFileBytes = 3000;
 
 beforeAll(async () => {
-  closed = await makeTemplate({ seed: 1, isClosed: true, lives: [12, 12, 12], journalFileBytes });
+  closed = await makeTemplate({ seed: 1, isClosed: true, boots: [12, 12, 12], journalFileBytes });
   killed = await makeTemplate({
     seed: 2,
     isClosed: false,
-    lives: [10, 20],
+    boots: [10, 20],
     watermarkIntervalMs: 1_000_000,
     flushesPerSave: 7,
     journalFileBytes,

@@ -1,7 +1,7 @@
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { StateRow } from "../../src/model/state-reader.ts";
+import type { StateRow } from "../../src/model/state/state-reader.ts";
 
 export { ALONE, bytesOf, entry, IDENTITY, type Part, part, write } from "./values.ts";
 

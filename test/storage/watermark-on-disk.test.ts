@@ -68,10 +68,10 @@ test("only the older slot is written, whatever it contains", async () => {
 
 test("a process recreates the file, even if a crashed process left one that it had not renamed yet", async () => {
   const directory = new DataPaths(temporaryDirectory());
-  for (const life of ["first", "second"]) {
+  for (const boot of ["first", "second"]) {
     const witness = new WatermarkOnDisk(directory);
-    for (const content of ["x", "y", life]) await witness.write(bytesOf(content));
-    expect(textOf(await witness.read())).toBe(life);
+    for (const content of ["x", "y", boot]) await witness.write(bytesOf(content));
+    expect(textOf(await witness.read())).toBe(boot);
     await witness.close();
     writeFileSync(`${directory.watermarkPath}.new`, "half of");
   }

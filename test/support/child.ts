@@ -70,8 +70,8 @@ export class Child {
   }
 
   /** Waits for the first line that contains a text. */
-  line(wanted = "", name: "stdout" | "stderr" = "stdout"): Promise<string> {
-    return this.until(() => this.lines(name).find((line) => line.includes(wanted)));
+  line(expected = "", name: "stdout" | "stderr" = "stdout"): Promise<string> {
+    return this.until(() => this.lines(name).find((line) => line.includes(expected)));
   }
 
   /** Sends a signal and waits for the end. */

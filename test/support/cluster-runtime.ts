@@ -63,7 +63,7 @@ export class ClusterRuntime extends TestCluster {
         hidesSeed: true,
         nodes: mode.log && ((shared, pump) => new PostgresNodes(shared, pump)),
         entryNode: () => this.#entryNode(),
-        nodeOptions: (nodeId, given) => this.#observed(nodeId, given),
+        nodeOptions: (nodeId, input) => this.#observed(nodeId, input),
       },
     );
     super(cluster);
@@ -123,14 +123,14 @@ export class ClusterRuntime extends TestCluster {
   /** Listens to the events and the step calls of a new process. */
   #observed(nodeId: string, options: MemoryNodeOptions): MemoryNodeOptions {
     const { events, execution } = options;
-    const life = {};
+    const boot = {};
     if (events !== undefined) this.#calls.listen(events);
     for (const name of MOMENTS) events?.on(name, () => this.#moment(nodeId));
     events?.on("fatal", ({ error }) => {
       this.#fatal.push(`${nodeId} stopped: ${error.message}`);
     });
     const interceptStep: typeof execution.interceptStep = (name, fn, wrap) => (step) => {
-      this.#calls.begin({ name, step, nodeId, life });
+      this.#calls.begin({ name, step, nodeId, boot });
       return execution.interceptStep?.(name, fn, wrap)(step);
     };
     return {

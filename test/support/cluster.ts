@@ -7,8 +7,8 @@ import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
 import type { MembershipPolicy } from "../../src/cluster/cluster-node.ts";
 import type { CandidateSource } from "../../src/cluster/discovery/discoveries.ts";
-import type { CommandLevels } from "../../src/model/command-levels.ts";
-import { HISTORY_LIMITS, RETENTION, type Retention } from "../../src/model/limits.ts";
+import { HISTORY_LIMITS, RETENTION, type Retention } from "../../src/model/base/limits.ts";
+import type { CommandLevels } from "../../src/model/commands/command-levels.ts";
 import { type ReplicaLimits, type TimingOptions } from "../../src/replica/options.ts";
 import type { ExecutionOptions } from "../../src/runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
@@ -16,7 +16,7 @@ import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { MemoryNodes } from "../../src/testing/memory-nodes.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
-import type { StepInterceptor } from "../../src/workflow/execution/executor-host.ts";
+import type { StepInterceptor } from "../../src/workflow/execution/executor-owner.ts";
 import { type LogLine, recordingLogger } from "./recording-logger.ts";
 
 /** How nodes of a test are opened. */

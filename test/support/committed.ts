@@ -5,15 +5,15 @@
  * In a group with one voter every entry on disk is committed, whatever the stored commit index is.
  */
 import { Machine } from "../../src/machine/machine.ts";
-import type { Command } from "../../src/model/command.ts";
-import type { KeyRange } from "../../src/model/state-reader.ts";
+import type { Command } from "../../src/model/commands/command.ts";
+import type { KeyRange } from "../../src/model/state/state-reader.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import type { Entry } from "../../src/raft/types.ts";
 import { Overlay } from "../../src/storage/group/overlay.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
 import { StateDigest } from "../../src/testing/state-digest.ts";
-import { loadState } from "../../src/workflow/apply/state-host.ts";
+import { loadState } from "../../src/workflow/apply/apply-loop.ts";
 import { idempotencyKeyOf } from "../../src/workflow/attempt/step-run.ts";
 import { MemoryState } from "./memory-state.ts";
 

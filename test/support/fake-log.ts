@@ -6,7 +6,6 @@
  * after the applied index on disk.
  */
 import { NoQuorumError } from "../../src/errors/index.ts";
-import { encodeBatch } from "../../src/model/batch.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -16,8 +15,9 @@ import type {
   Proposal,
   ProposalSource,
   ReplicatedLog,
-} from "../../src/model/replicated-log.ts";
-import type { StateChanges } from "../../src/model/state-reader.ts";
+} from "../../src/model/state/replicated-log.ts";
+import type { StateChanges } from "../../src/model/state/state-reader.ts";
+import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { invariant } from "../../src/util/assert.ts";
 import type { Scheduler } from "../../src/util/scheduler.ts";
 import { MemoryState } from "./memory-state.ts";
@@ -40,7 +40,7 @@ export class FakeDisk {
   readonly state = new MemoryState();
   appliedIndex = 0;
   /** Index through which entries were applied and reported before opening; 0 means the applied index. */
-  toldIndex = 0;
+  notifiedIndex = 0;
   term = 1;
   generation = 0;
 }
@@ -80,8 +80,8 @@ export class FakeLog implements ReplicatedLog {
   }
 
   get position(): LogPosition {
-    const { appliedIndex, toldIndex, generation } = this.disk;
-    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, toldIndex), generation };
+    const { appliedIndex, notifiedIndex, generation } = this.disk;
+    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, notifiedIndex), generation };
   }
 
   get inFlightBytes(): number {
@@ -95,16 +95,16 @@ export class FakeLog implements ReplicatedLog {
 
   open(sink: LogSink): void {
     this.#sink = sink;
-    if (this.disk.toldIndex > this.disk.appliedIndex) {
+    if (this.disk.notifiedIndex > this.disk.appliedIndex) {
       this.#scheduler.setImmediate(() => {
-        this.#deliverFrom(this.disk.appliedIndex, this.disk.toldIndex);
+        this.#deliverFrom(this.disk.appliedIndex, this.disk.notifiedIndex);
       });
     }
   }
 
   /** Delivers what the log has beyond the applied index, as after a restart. */
   replay(): void {
-    this.#deliverFrom(Math.max(this.disk.appliedIndex, this.disk.toldIndex));
+    this.#deliverFrom(Math.max(this.disk.appliedIndex, this.disk.notifiedIndex));
   }
 
   #deliverFrom(after: number, through?: number): void {

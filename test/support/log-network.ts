@@ -51,8 +51,8 @@ export class LogNetwork {
     const sender = this.#replicas.get(from);
     for (const message of messages) {
       const delayMs = 0.05 + this.#random.next() * 0.5;
-      const byDice = this.#random.next() < (this.faults.messageLossRatio ?? 0);
-      const isLost = byDice || this.isLost(message);
+      const byChance = this.#random.next() < (this.faults.messageLossRatio ?? 0);
+      const isLost = byChance || this.isLost(message);
       this.#scheduler.setTimeout(() => {
         if (isLost || !this.#isOpen(from, message.to) || this.#replicas.get(from) !== sender)
           return;

@@ -1,10 +1,10 @@
-import { decodeBatch } from "../../src/model/batch.ts";
 import type {
   DropReason,
   LogEvent,
   LogSink,
   ReplicatedLog,
-} from "../../src/model/replicated-log.ts";
+} from "../../src/model/state/replicated-log.ts";
+import { decodeBatch } from "../../src/model/wire/batch.ts";
 import type { Message } from "../../src/raft/types.ts";
 import { LogHost, type LogHostOptions } from "../../src/replica/log-host.ts";
 import { STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";

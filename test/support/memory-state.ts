@@ -1,6 +1,6 @@
 /** A StateReader over a plain map: the disk of a FakeLog. */
 import { type MalformedBytesError, StorageCorruptedError } from "../../src/errors/index.ts";
-import type { RowTail } from "../../src/model/row-tail.ts";
+import type { RowTail } from "../../src/model/state/row-tail.ts";
 import type {
   AppliedChanges,
   KeyRange,
@@ -8,7 +8,7 @@ import type {
   StateChanges,
   StateReader,
   StateRow,
-} from "../../src/model/state-reader.ts";
+} from "../../src/model/state/state-reader.ts";
 import { compareUtf8 } from "../../src/util/utf8-order.ts";
 
 export class MemoryState implements StateReader {

@@ -20,7 +20,7 @@ const SIGNAL = 9;
 const KINDS = 10;
 
 /** A program's random numbers: a linear congruential generator. @param {number} seed */
-export function diceOf(seed) {
+export function seededRandom(seed) {
   let state = seed >>> 0;
   /** @param {number} limit */
   return (limit) => {
@@ -38,22 +38,22 @@ function programOf(workflowId) {
 /** Number of signals that a program waits for, counted from its random draws. @param {string} workflowId */
 export function signalsOf(workflowId) {
   const { seed, length } = programOf(workflowId);
-  const dice = diceOf(seed);
-  return Array.from({ length }, () => dice(KINDS)).filter((kind) => kind === SIGNAL).length;
+  const random = seededRandom(seed);
+  return Array.from({ length }, () => random(KINDS)).filter((kind) => kind === SIGNAL).length;
 }
 
 /** The workflow. @param {ProgramOutside} outside */
-export function defineRandomProgram({ seen: told, perform }) {
+export function defineRandomProgram({ seen: reported, perform }) {
   return defineWorkflow({ name: "program", version: 1 }, async (ctx) => {
     const { workflowId } = ctx;
     const { seed, length } = programOf(workflowId);
-    const dice = diceOf(seed);
-    const kinds = Array.from({ length }, () => dice(KINDS));
+    const random = seededRandom(seed);
+    const kinds = Array.from({ length }, () => random(KINDS));
     /** @type {unknown[]} */
     const seen = [];
     /** Every value that the function receives is acknowledged under the key of its operation. */
     const note = (/** @type {string} */ key, /** @type {unknown} */ value) => {
-      told(workflowId, key, value);
+      reported(workflowId, key, value);
       seen.push(value);
     };
     const counts = new Map();
@@ -85,7 +85,7 @@ export function defineRandomProgram({ seen: told, perform }) {
     const sleep = async (/** @type {number} */ durationMs) => {
       const key = keyOf("sleep");
       await ctx.sleep(durationMs);
-      told(workflowId, key, null);
+      reported(workflowId, key, null);
     };
     keyOf("var:total");
     const total = await ctx.replicatedVar("total", 0);
@@ -94,25 +94,29 @@ export function defineRandomProgram({ seen: told, perform }) {
         case 0:
         case 1:
         case 2:
-          await step(`s${dice(3)}`);
+          await step(`s${random(3)}`);
           break;
         case 3:
-          await step("slow", { delayMs: 1 + dice(25) });
+          await step("slow", { delayMs: 1 + random(25) });
           break;
         case 4:
-          await step("flaky", { failures: 1 + dice(3), retryMs: dice(3) === 0 ? 200 : 5 });
+          await step("flaky", { failures: 1 + random(3), retryMs: random(3) === 0 ? 200 : 5 });
           break;
         case 5:
-          await sleep(dice(60));
+          await sleep(random(60));
           break;
         case 6: {
           const key = keyOf("var:total");
-          await total.set(total.value + dice(10));
+          await total.set(total.value + random(10));
           note(key, total.value);
           break;
         }
         case 7:
-          await Promise.all([step("left", { delayMs: dice(5) }), sleep(dice(20)), step("right")]);
+          await Promise.all([
+            step("left", { delayMs: random(5) }),
+            sleep(random(20)),
+            step("right"),
+          ]);
           break;
         case 8: {
           const key = keyOf("step:doomed");

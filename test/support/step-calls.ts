@@ -12,12 +12,12 @@ export interface StepCall {
   readonly step: StepContext;
   readonly nodeId: string;
   /** Identifies the process instance. */
-  readonly life: object;
+  readonly boot: object;
 }
 
 interface Operation {
   readonly name: string;
-  life: object;
+  boot: object;
   /** Term of the leader that requested the newest call. */
   term: number;
   /** Calls in that process and for that leader. */
@@ -53,7 +53,7 @@ export class StepCalls {
     return logger;
   }
 
-  begin({ name, step, nodeId, life }: StepCall): void {
+  begin({ name, step, nodeId, boot }: StepCall): void {
     const { workflowId, runNumber, key } = fieldsOf.get(step.logger) ?? {};
     const id = JSON.stringify([workflowId, runNumber, key]);
     const { attempt } = step;
@@ -65,10 +65,10 @@ export class StepCalls {
       this.wrong.push(`${id} attempt ${attempt} began on ${nodeId} after attempt ${known.attempt}`);
     }
     const { term } = step.fencingToken;
-    const operation = known ?? { name, life, term, calls: 0, attempt };
+    const operation = known ?? { name, boot, term, calls: 0, attempt };
     this.#operations.set(id, operation);
-    if (operation.life !== life || operation.term !== term) operation.calls = 0;
-    operation.life = life;
+    if (operation.boot !== boot || operation.term !== term) operation.calls = 0;
+    operation.boot = boot;
     operation.term = term;
     operation.calls += 1;
     operation.attempt = attempt;

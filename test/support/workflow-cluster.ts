@@ -4,8 +4,8 @@
  */
 import type { AnyWorkflow, OutputOf } from "../../src/api/definition.ts";
 import type { RunEnding } from "../../src/api/service.ts";
-import { HISTORY_LIMITS, RETENTION } from "../../src/model/limits.ts";
-import type { StateReader } from "../../src/model/state-reader.ts";
+import { HISTORY_LIMITS, RETENTION } from "../../src/model/base/limits.ts";
+import type { StateReader } from "../../src/model/state/state-reader.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
 import { LogHost } from "../../src/replica/log-host.ts";
 import { STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
@@ -55,7 +55,7 @@ export class WorkflowCluster {
   readonly #ids: SeededIds;
   /** The newest process of each node. */
   readonly #watched = new Map<number, WorkflowNode>();
-  #lives = 0;
+  #boots = 0;
 
   constructor(options: WorkflowClusterOptions) {
     this.#options = options;
@@ -87,7 +87,7 @@ export class WorkflowCluster {
   }
 
   async start(id: number, { isBlank = false } = {}): Promise<WorkflowNode> {
-    this.#lives += 1;
+    this.#boots += 1;
     const node = await finish(this.scheduler, this.#open(id, isBlank));
     this.nodes.set(id, node);
     return node;
@@ -213,7 +213,7 @@ export class WorkflowCluster {
       await store.createGroup({ group: GROUP, replicaId: id, confState });
     }
     const fatal: unknown[] = [];
-    const random = new SeededRandom(seed * 100 + id + this.#lives * 1000);
+    const random = new SeededRandom(seed * 100 + id + this.#boots * 1000);
     const host = new LogHost({
       store,
       scheduler,
@@ -223,9 +223,9 @@ export class WorkflowCluster {
       sendSnapshot: network.snapshotsOf(id),
       limits: { snapshotChunkBytes: 4096 },
     });
-    const told = { events: [] as string[], complaints: [] as unknown[], fatal };
-    const group = await this.#openGroup(id, { host, random, ...told });
-    const node: WorkflowNode = { id, store, host, group, ...told, leads: false };
+    const reported = { events: [] as string[], complaints: [] as unknown[], fatal };
+    const group = await this.#openGroup(id, { host, random, ...reported });
+    const node: WorkflowNode = { id, store, host, group, ...reported, leads: false };
     this.#watched.set(id, node);
     network.connect(id, host.replica(GROUP));
     return node;

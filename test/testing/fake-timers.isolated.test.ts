@@ -4,9 +4,9 @@ import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { afterEach, expect, test, vi } from "vitest";
 
 const trial = defineWorkflow({ name: "trial", version: 1 }, async (ctx) => {
-  const began = await ctx.step("begin", async () => "begun");
+  const startedAt = await ctx.step("begin", async () => "begun");
   await ctx.sleep("30d");
-  return began;
+  return startedAt;
 });
 
 afterEach(() => {

@@ -79,9 +79,9 @@ describe("replayHistory", () => {
     await expect(replayHistory(order(), text)).rejects.toThrow("UTF-16 that was read as UTF-8");
   });
 
-  test.each([5, null, {}, [5]])("input that is not a history is refused: %j", async (given) => {
-    await expect(recordHistory(given as never)).rejects.toMatchObject({ field: "the history" });
-    await expect(replayHistory(order(), given as never)).rejects.toMatchObject({
+  test.each([5, null, {}, [5]])("input that is not a history is refused: %j", async (input) => {
+    await expect(recordHistory(input as never)).rejects.toMatchObject({ field: "the history" });
+    await expect(replayHistory(order(), input as never)).rejects.toMatchObject({
       field: "the history",
     });
   });

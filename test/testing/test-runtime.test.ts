@@ -149,7 +149,7 @@ describe("a step that exceeds its grace period", () => {
 describe("steps", () => {
   test("a step that calls the runtime between two of its own waits is waited for", async () => {
     const pause = (): Promise<unknown> => new Promise((resolve) => setTimeout(resolve, 5));
-    const asked = defineWorkflow({ name: "asked", version: 1 }, async (ctx) =>
+    const requested = defineWorkflow({ name: "asked", version: 1 }, async (ctx) =>
       ctx.waitForSignal<string>("answer"),
     );
     const asking = defineWorkflow({ name: "asking", version: 1 }, async (ctx) =>
@@ -164,8 +164,8 @@ describe("steps", () => {
         { timeout: "30s" },
       ),
     );
-    await using runtime = await TestRuntime.open({ workflows: [asked, asking] });
-    const run = await runtime.startWorkflow(asked, undefined, { workflowId: "asked" });
+    await using runtime = await TestRuntime.open({ workflows: [requested, asking] });
+    const run = await runtime.startWorkflow(requested, undefined, { workflowId: "asked" });
     expect(await runtime.runWorkflow(asking)).toBe(1);
     expect(await run.waitForCompletion()).toBe("at 1");
   });

@@ -10,7 +10,7 @@ import {
   RuntimeClosedError,
 } from "../../src/errors/index.ts";
 import { CallerMismatchError, nameDifference } from "../../src/transport/identity.ts";
-import type { CallTarget, IncomingCall } from "../../src/transport/transport.ts";
+import type { CallTarget, IncomingRpc } from "../../src/transport/transport.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
 import { CLUSTER, introduce, NETS, type Net, type TestNode } from "./nets.ts";
@@ -34,7 +34,7 @@ async function pair(net: Net): Promise<[TestNode, TestNode]> {
 
 /** A handler that responds only when its caller is gone, and records that. */
 function waitForever(net: Net): {
-  handler: (payload: Uint8Array, call: IncomingCall) => Promise<Uint8Array>;
+  handler: (payload: Uint8Array, call: IncomingRpc) => Promise<Uint8Array>;
   /** How often. */
   started: () => number;
   aborted: () => number;

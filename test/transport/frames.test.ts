@@ -255,9 +255,9 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     const [a, b] = await connectedPair(net);
     a.transport.send("b", [appendOf(1, 10)]);
     await net.finish(b.transport.close());
-    const heard = b.recorder.received.length;
+    const received = b.recorder.received.length;
     await net.until(() => a.recorder.down.length > 0);
-    expect(b.recorder.received.length).toBe(heard);
+    expect(b.recorder.received.length).toBe(received);
     expect(b.recorder.down).toEqual([]);
     expect(() => b.transport.setPeers([])).toThrow(/closed/);
   });

@@ -28,14 +28,14 @@ function settled(): Promise<void> {
 
 test("one lookup is in flight at a time, and one per host", async () => {
   const { lookups, questions } = system();
-  const asked = ["b", "c", "b", "c", "b"].map((host) => lookups.addressesOf(host));
+  const requested = ["b", "c", "b", "c", "b"].map((host) => lookups.addressesOf(host));
   await settled();
   expect(questions.map(({ host }) => host)).toEqual(["b"]);
   questions[0]?.answer(["10.0.0.2"]);
   await settled();
   expect(questions.map(({ host }) => host)).toEqual(["b", "c"]);
   questions[1]?.fail(new Error("ENOTFOUND"));
-  const seen = await Promise.allSettled(asked);
+  const seen = await Promise.allSettled(requested);
   expect(seen.map((one) => (one.status === "fulfilled" ? one.value : "none"))).toEqual([
     ["10.0.0.2"],
     "none",

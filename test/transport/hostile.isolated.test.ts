@@ -49,7 +49,7 @@ async function node(nodeId: string, timing: TransportTiming = {}): Promise<TestN
   return { transport, recorder, address: await transport.listen() };
 }
 
-class Dice {
+class FuzzRandom {
   readonly #random: SeededRandom;
 
   constructor(from: number) {
@@ -70,16 +70,16 @@ class Dice {
 }
 
 /** A gRPC message: flag, length, bytes; the length may be wrong. */
-function grpcMessage(dice: Dice): Buffer {
-  const body = dice.pick([
-    () => dice.bytes(300),
+function grpcMessage(rng: FuzzRandom): Buffer {
+  const body = rng.pick([
+    () => rng.bytes(300),
     () => Buffer.from(opening),
-    () => Buffer.from(opening.map((byte) => (dice.below(8) === 0 ? dice.below(256) : byte))),
+    () => Buffer.from(opening.map((byte) => (rng.below(8) === 0 ? rng.below(256) : byte))),
     () => Buffer.alloc(limits.frameBytesMax * 2),
   ])();
   const head = Buffer.alloc(5);
-  head[0] = dice.pick([0, 0, 0, 1, 7]);
-  head.writeUInt32BE(dice.pick([body.length, body.length, body.length, 0xffffffff, 0, 3]), 1);
+  head[0] = rng.pick([0, 0, 0, 1, 7]);
+  head.writeUInt32BE(rng.pick([body.length, body.length, body.length, 0xffffffff, 0, 3]), 1);
   return Buffer.concat([head, body]);
 }
 
@@ -111,13 +111,13 @@ function headersOf(headers: Readonly<Record<string, string>>): Buffer {
 }
 
 /** Returns the bytes that one client sends: the start of HTTP/2, streams with garbage, and lower-layer garbage. */
-function conversation(dice: Dice): Buffer {
+function conversation(rng: FuzzRandom): Buffer {
   const parts = [Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), http2Frame({ type: 4 })];
-  for (let stream = 1; stream < 2 + dice.below(8); stream += 2) {
+  for (let stream = 1; stream < 2 + rng.below(8); stream += 2) {
     const headers = headersOf({
-      ":method": dice.pick(["POST", "POST", "POST", "GET", "BREW"]),
+      ":method": rng.pick(["POST", "POST", "POST", "GET", "BREW"]),
       ":scheme": "http",
-      ":path": dice.pick([
+      ":path": rng.pick([
         "/raftwork.Transport/Frames",
         "/raftwork.Transport/Call",
         "/raftwork.Transport/Snapshot",
@@ -125,54 +125,53 @@ function conversation(dice: Dice): Buffer {
         "/",
       ]),
       ":authority": "a",
-      "content-type": dice.pick(["application/grpc", "application/grpc", "text/plain"]),
-      "grpc-timeout": dice.pick(["1S", "99999999H", "x"]),
-      "grpc-encoding": dice.pick(["identity", "identity", "gzip", "none-such"]),
+      "content-type": rng.pick(["application/grpc", "application/grpc", "text/plain"]),
+      "grpc-timeout": rng.pick(["1S", "99999999H", "x"]),
+      "grpc-encoding": rng.pick(["identity", "identity", "gzip", "none-such"]),
       te: "trailers",
     });
     parts.push(http2Frame({ type: 1, flags: 4, stream, body: headers }));
-    for (let part = dice.below(4); part > 0; part -= 1) {
-      const body = grpcMessage(dice);
+    for (let part = rng.below(4); part > 0; part -= 1) {
+      const body = grpcMessage(rng);
       for (let at = 0; at < Math.min(body.length, 60_000); at += 16_000) {
         const piece = body.subarray(at, at + 16_000);
-        parts.push(http2Frame({ type: 0, flags: dice.pick([0, 0, 1]), stream, body: piece }));
+        parts.push(http2Frame({ type: 0, flags: rng.pick([0, 0, 1]), stream, body: piece }));
       }
     }
-    if (dice.below(3) === 0) {
-      const type = dice.below(12);
-      parts.push(http2Frame({ type, flags: dice.below(256), stream, body: dice.bytes(64) }));
+    if (rng.below(3) === 0) {
+      const type = rng.below(12);
+      parts.push(http2Frame({ type, flags: rng.below(256), stream, body: rng.bytes(64) }));
     }
   }
   const all = Buffer.concat(parts);
-  for (let flips = dice.below(3); flips > 0; flips -= 1)
-    all[dice.below(all.length)] = dice.below(256);
-  return dice.pick([() => all, () => all, () => all, () => dice.bytes(2000)])();
+  for (let flips = rng.below(3); flips > 0; flips -= 1) all[rng.below(all.length)] = rng.below(256);
+  return rng.pick([() => all, () => all, () => all, () => rng.bytes(2000)])();
 }
 
 const PING = Buffer.from("raftwork");
 /** Time after which a client disconnects if its earlier garbage swallowed its ping, in ms. */
-const PATIENCE_MS = 200;
+const TIMEOUT_MS = 200;
 
 /** Sends one client's bytes and a ping. Resolves when the ping is answered or the connection is closed. */
-function visit(address: string, dice: Dice): Promise<void> {
+function visit(address: string, rng: FuzzRandom): Promise<void> {
   return new Promise((resolve) => {
     const socket = connectTcp({ host: "127.0.0.1", port: Number(address.split(":")[1]) });
-    const patience = setTimeout(() => socket.destroy(), PATIENCE_MS);
+    const timeout = setTimeout(() => socket.destroy(), TIMEOUT_MS);
     socket.on("error", () => {});
     socket.on("close", () => {
-      clearTimeout(patience);
+      clearTimeout(timeout);
       resolve();
     });
-    socket.on("data", (heard) => {
-      if (heard.includes(PING)) socket.destroy();
+    socket.on("data", (received) => {
+      if (received.includes(PING)) socket.destroy();
     });
-    socket.write(Buffer.concat([conversation(dice), http2Frame({ type: 6, body: PING })]));
+    socket.write(Buffer.concat([conversation(rng), http2Frame({ type: 6, body: PING })]));
   });
 }
 
 describe(`hostile input (SEED=${seed})`, () => {
   slowTest("garbage on sockets, HTTP/2 and gRPC leaves a node that serves its peers", async () => {
-    const dice = new Dice(seed);
+    const rng = new FuzzRandom(seed);
     const [a, b] = [await node("a"), await node("b")];
     introduce(a, b);
     const honest = async (): Promise<void> => {
@@ -181,7 +180,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     };
     await honest();
     for (let round = 0; round < 20; round += 1) {
-      const visitors = Array.from({ length: 8 }, () => visit(a.address, dice));
+      const visitors = Array.from({ length: 8 }, () => visit(a.address, rng));
       await Promise.all([...visitors, honest()]);
     }
     expect(a.transport.stats().malformed).toBeGreaterThan(0);
@@ -212,7 +211,7 @@ describe(`hostile input (SEED=${seed})`, () => {
   });
 
   test("a peer that answers with garbage is redialled with backoff, and none of its data is accepted", async () => {
-    const dice = new Dice(seed + 1);
+    const rng = new FuzzRandom(seed + 1);
     const a = await node("a");
     const evil = await GrpcWire.open({
       settings: checkSettings(limits),
@@ -230,14 +229,14 @@ describe(`hostile input (SEED=${seed})`, () => {
       const done = encodeAnswer({ status: "done", name });
       const frame = Buffer.from(encodeFrame(route, [beat]));
       frame[frame.length - 1] = (frame[frame.length - 1] ?? 0) ^ 0xff;
-      return dice.pick([
-        () => [dice.bytes(200)],
-        () => [done, dice.bytes(200)],
-        () => [done, Buffer.concat([route, dice.bytes(200)])],
+      return rng.pick([
+        () => [rng.bytes(200)],
+        () => [done, rng.bytes(200)],
+        () => [done, Buffer.concat([route, rng.bytes(200)])],
         () => [done, frame],
         () => [done, encodeFrame(foreign, [beat])],
         () => [encodeAnswer({ status: "done", name: { ...name, clusterId: "other" } })],
-        () => [encodeAnswer({ status: dice.pick(["failed", "notReady", "tooLarge"]), name })],
+        () => [encodeAnswer({ status: rng.pick(["failed", "notReady", "tooLarge"]), name })],
         () => (method === "Snapshot" ? [done, encodePart({ state: "part", number: 5 })] : [done]),
       ])();
     };
@@ -259,7 +258,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     for (let at = 0; at < 3; at += 1) {
       const payload = encodeOffer({
         transferId: new Uint8Array(16).fill(at),
-        header: dice.bytes(9),
+        header: rng.bytes(9),
       });
       const offer = line.open("Call", { onMessage: () => {}, onClose: () => {} });
       offer.write(encodeOpening({ from: name, to: victim, method: "raftwork.snapshot", payload }));

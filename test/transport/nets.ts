@@ -320,8 +320,8 @@ class GrpcNet implements Net {
       ...options.settings,
     };
     const scheduler = new HoldableTimers();
-    const given = { tls: options.tls, logger: options.logger, scheduler };
-    const transport = await openGrpcTransport({ nodeId, settings, ...given });
+    const fields = { tls: options.tls, logger: options.logger, scheduler };
+    const transport = await openGrpcTransport({ nodeId, settings, ...fields });
     this.#nodes.push(transport);
     this.#timers.set(transport, scheduler);
     const { proxy, address } = await Proxy.open(

@@ -43,10 +43,10 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
       });
       for await (const part of chunks) parts.push(part[0]);
     };
-    let asked = 0;
+    let requested = 0;
     async function* chunks(): AsyncGenerator<Uint8Array> {
-      for (; asked < 40; asked += 1) {
-        yield await Promise.resolve(new Uint8Array(60_000).fill(asked));
+      for (; requested < 40; requested += 1) {
+        yield await Promise.resolve(new Uint8Array(60_000).fill(requested));
       }
     }
     const sending = a.transport.sendSnapshot("b", { header: HEADER, chunks: chunks() });
@@ -55,7 +55,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
       await net.breakConnections();
     }
     await settle(net, b, a);
-    expect(asked).toBeLessThan(8);
+    expect(requested).toBeLessThan(8);
     go();
     await net.finish(sending);
     expect(parts).toEqual(Array.from({ length: 40 }, (_, at) => at));

@@ -15,12 +15,12 @@ function source(
   count: number,
   bytes: number,
 ): { asked: () => number; chunks: () => AsyncGenerator<Uint8Array> } {
-  let asked = 0;
+  let requested = 0;
   return {
-    asked: () => asked,
+    asked: () => requested,
     chunks: async function* () {
       for (let number = 0; number < count; number += 1) {
-        asked += 1;
+        requested += 1;
         yield await Promise.resolve(new Uint8Array(bytes).fill(number & 0xff));
       }
     },

@@ -331,21 +331,21 @@ describe("TLS files that change", () => {
   test("changed files are detected, and invalid files are reported and not used", async () => {
     const { tls, put } = place({ watchMs: 5 });
     const waiting: { message: string; resolve: () => void }[] = [];
-    const hear = (_fields: object, message: string): void => {
+    const receive = (_fields: object, message: string): void => {
       for (const one of waiting) if (one.message === message) one.resolve();
     };
-    const said = (message: string): Promise<void> =>
+    const output = (message: string): Promise<void> =>
       new Promise((resolve) => {
         waiting.push({ message, resolve });
       });
-    const logger: Logger = { ...silentLogger, info: hear, error: hear, child: () => logger };
+    const logger: Logger = { ...silentLogger, info: receive, error: receive, child: () => logger };
     const a = await open("a", tls, logger);
     const address = await a.listen();
-    const bad = said("the changed TLS files are invalid; keeping the previous ones");
+    const bad = output("the changed TLS files are invalid; keeping the previous ones");
     writeFileSync(tls.cert, "nothing");
     await bad;
     expect(await shown(address)).toBe("CN=a");
-    const good = said("TLS files reloaded");
+    const good = output("TLS files reloaded");
     put("a-renewed");
     await good;
     expect(await shown(address)).toBe("CN=a-renewed");

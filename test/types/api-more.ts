@@ -90,7 +90,7 @@ defineGraph<{ input: string; processed?: string }, { a: void }>({
 });
 await WorkflowRuntime.open({ idleEviction: "1m", closeOn: ["SIGTERM"], retention: { age: "7d" } });
 // queries without a declaration take any name; declared ones fit where any run is taken
-const asked = defineWorkflow({ name: "asked", version: 1 }, async (ctx) => {
+const requested = defineWorkflow({ name: "asked", version: 1 }, async (ctx) => {
   ctx.onQuery("total", () => 1);
   ctx.onQuery("times", (factor: number) => factor);
   ctx.onQuery("anything", (input) => {
@@ -98,7 +98,7 @@ const asked = defineWorkflow({ name: "asked", version: 1 }, async (ctx) => {
     return input;
   });
 });
-const askedRun = await rt.startWorkflow(asked);
+const askedRun = await rt.startWorkflow(requested);
 const total = await askedRun.query("total");
 is<typeof total, unknown>(true);
 await askedRun.query("times", 3);

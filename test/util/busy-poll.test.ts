@@ -57,9 +57,9 @@ class Loop {
     let turns = 0;
     while (this.#asked.length > 0 && this.now + TURN_MS < end) {
       this.now += TURN_MS;
-      const asked = this.#asked;
+      const requested = this.#asked;
       this.#asked = [];
-      for (const callback of asked) callback();
+      for (const callback of requested) callback();
       turns += 1;
     }
     this.now = end;

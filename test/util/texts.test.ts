@@ -1,6 +1,6 @@
 // Goal: text in files, URLs and command lines means the same everywhere. Method: the spellings that occur.
 import { expect, test } from "vitest";
-import { decodePart } from "../../src/server/paths.ts";
+import { decodePart } from "../../src/server/base/paths.ts";
 import { fileText } from "../../src/util/file-text.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { endOfTime, parseTime } from "../../src/util/time-text.ts";

@@ -16,8 +16,8 @@ const run: StatusInput = {
 const operation = { attempt: 0, nextAttemptAt: null, lastError: null };
 const failing = { key: "step:book#0", kind: "step", lastError: "503", nextAttemptAt: 9000 };
 
-function statusText(given: Partial<StatusInput>, now = 1000): string {
-  const { mark, text } = summarizeStatus({ ...run, ...given }, now);
+function statusText(options: Partial<StatusInput>, now = 1000): string {
+  const { mark, text } = summarizeStatus({ ...run, ...options }, now);
   return `${mark}: ${text}`;
 }
 
@@ -78,8 +78,8 @@ describe("run status", () => {
     ["done: Completed in 6.7 s", { status: "completed", closedAt: 6700 }],
     ["failed: Failed after 6.7 s", { status: "failed", closedAt: 6700 }],
     ["ended: Cancelled after 20 min", { status: "cancelled", closedAt: 12e5 }],
-  ] as const)("%s", (expected, given) => {
-    expect(statusText(given)).toBe(expected);
+  ] as const)("%s", (expected, input) => {
+    expect(statusText(input)).toBe(expected);
   });
 
   test("the error of a failing step is returned as the cause", () => {
@@ -132,7 +132,7 @@ test("events have readable descriptions", () => {
     { type: "TimerFired", key: "$timeout" },
     { type: "Signal", key: "delivered" },
     { type: "ChildEnded", key: "child:invoice#0" },
-  ].map((given) => eventText({ ...event, ...given }));
+  ].map((input) => eventText({ ...event, ...input }));
   expect(texts).toEqual([
     "Started",
     'status = "packed"',

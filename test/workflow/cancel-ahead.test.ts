@@ -14,8 +14,8 @@ const ACTS: { what: string; act: (ctx: WorkflowContext) => Promise<unknown> }[] 
 ];
 const CASES = ACTS.flatMap((one) => [false, true].map((restarts) => ({ ...one, restarts })));
 
-test.each(CASES)("cancel starts no $what of a held signal (restart: $restarts)", async (given) => {
-  const { act, restarts } = given;
+test.each(CASES)("cancel starts no $what of a held signal (restart: $restarts)", async (input) => {
+  const { act, restarts } = input;
   const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, isNext: boolean) => {
     if (isNext) return pay(ctx);
     await ctx.waitForSignal("approved");

@@ -520,7 +520,7 @@ describe("other ways to end", () => {
       return ctx.step("s", () => "done");
     });
     const node = await Harness.open({ workflows: [workflow] });
-    const begun = node.scheduler.wallMs();
+    const started = node.scheduler.wallMs();
     await node.start(workflow, undefined, { workflowId: "d", startDelay: "2s" });
     await node.advance(1000);
     expect(calledAt).toEqual([]);
@@ -532,6 +532,6 @@ describe("other ways to end", () => {
     });
     expect(await next.wait(next.get(workflow, "d").waitForCompletion(), 60_000)).toBe("done");
     expect(calledAt).toHaveLength(1);
-    expect((calledAt[0] ?? 0) - begun).toBeGreaterThanOrEqual(2000);
+    expect((calledAt[0] ?? 0) - started).toBeGreaterThanOrEqual(2000);
   });
 });

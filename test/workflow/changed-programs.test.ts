@@ -33,7 +33,7 @@ const KINDS = ["step", "step", "step", "sleep", "wait", "condition", "handler"] 
 const NESTING = ["scope", "scope", "map", "all", "race"] as const;
 
 /** One execution of the function: the steps that it has called, and all that ever ran. */
-class Life {
+class Boot {
   readonly called = new Set<string>();
   readonly ran: string[];
   #signals = 0;
@@ -189,11 +189,11 @@ test.each(seeds(SEEDS, SEED))("no step runs again, and none is skipped (SEED=%d)
   const what = [change(random, changed)];
   if (random.below(2) === 0) what.push(change(random, changed));
   const ran: string[] = [];
-  const workflowOf = (ops: Op[], lives: Life[]): AnyWorkflow =>
+  const workflowOf = (ops: Op[], boots: Boot[]): AnyWorkflow =>
     defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      const life = new Life(ran);
-      lives.push(life);
-      await life.sequence(ctx, ops, "");
+      const boot = new Boot(ran);
+      boots.push(boot);
+      await boot.sequence(ctx, ops, "");
       await ctx.scope("end", (scoped) => scoped.sleep("30d"), { shield: true });
     });
 
@@ -202,9 +202,9 @@ test.each(seeds(SEEDS, SEED))("no step runs again, and none is skipped (SEED=%d)
   const run = await old.start(before, undefined, { workflowId: "w" });
   for (let at = random.below(6); at > 0; at -= 1) {
     await old.advance(random.below(300));
-    const dice = random.below(4);
-    if (dice === 0) await old.wait(run.cancel());
-    else if (dice < 3) await old.wait(run.signal("x", at));
+    const roll = random.below(4);
+    if (roll === 0) await old.wait(run.cancel());
+    else if (roll < 3) await old.wait(run.signal("x", at));
   }
   await old.advance(random.below(2000));
   expect(old.blocked).toEqual([]);
@@ -213,29 +213,29 @@ test.each(seeds(SEEDS, SEED))("no step runs again, and none is skipped (SEED=%d)
   const done = new Set(history.flatMap((key) => /step:(.*)#0$/.exec(key)?.[1] ?? []));
   const ranBefore = ran.length;
 
-  const lives: Life[] = [];
-  const after = workflowOf(changed, lives);
+  const boots: Boot[] = [];
+  const after = workflowOf(changed, boots);
   const next = await Harness.open({ workflows: [after], disk: old.disk });
   await next.advance(86_400_000);
   const isBlocked = next.blocked.length > 0;
   const all = commandsOf(next).flatMap((c) => (c.type === "Checkpoint" ? [c.key] : []));
   await next.crash();
-  const told = JSON.stringify(
+  const reported = JSON.stringify(
     { what, history, all, old: shown(program), new: shown(changed) },
     null,
     1,
   );
   const again = ran.slice(ranBefore).filter((name) => done.has(name));
-  expect(again, told).toEqual([]);
+  expect(again, reported).toEqual([]);
   if (isBlocked) return;
-  const called = lives[0]?.called ?? new Set();
+  const called = boots[0]?.called ?? new Set();
   expect(
     [...done].filter((name) => !called.has(name)),
-    told,
+    reported,
   ).toEqual([]);
   // The run is not blocked, so a fresh replay by the same code must not be either, and must run nothing.
   const check = await Harness.open({ workflows: [after], disk: next.disk });
   await check.advance(1000);
   await check.crash();
-  expect(check.blocked, told).toEqual([]);
+  expect(check.blocked, reported).toEqual([]);
 });

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import type { Command, Send } from "../../src/model/command.ts";
-import { decodeCommand } from "../../src/model/command.ts";
+import type { Command, Send } from "../../src/model/commands/command.ts";
+import { decodeCommand } from "../../src/model/commands/command.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { commandsOf, Harness, type HarnessOptions } from "./harness.ts";
@@ -137,8 +137,8 @@ describe("the leader dies", () => {
     await first.advance(1);
     first.log.commit();
     await first.wait(cancelling);
-    const asked = await until(first, "Cancel");
-    expect(asked).toMatchObject({ workflowId: "c" });
+    const requested = await until(first, "Cancel");
+    expect(requested).toMatchObject({ workflowId: "c" });
     await first.crash();
     const second = await story.open();
     const ended: unknown = await second
@@ -149,7 +149,7 @@ describe("the leader dies", () => {
     const cancels = commandsOf(second).filter(
       (command) => command.type === "Cancel" && command.workflowId === "c",
     );
-    expect(cancels).toEqual([asked]);
+    expect(cancels).toEqual([requested]);
   });
 
   test("and a snapshot with the child's end is installed: the parent resumes with that result", async () => {
@@ -185,7 +185,7 @@ describe("a node that crashes after any entry", () => {
       .catch((error: { code?: string }) => error.code);
     return [...both, failed];
   });
-  const told = [2, 3, "ERR_WORKFLOW_ALREADY_STARTED"];
+  const reported = [2, 3, "ERR_WORKFLOW_ALREADY_STARTED"];
 
   async function play(point: number): Promise<number> {
     const scheduler = new VirtualScheduler();
@@ -200,7 +200,7 @@ describe("a node that crashes after any entry", () => {
     });
     await first.crash();
     const second = await open();
-    expect(await second.run(story, undefined, { workflowId: "s" })).toEqual(told);
+    expect(await second.run(story, undefined, { workflowId: "s" })).toEqual(reported);
     await starting;
     await second.advance(10 * 3_600_000);
     expect(second.group.activeRuns).toBe(0);

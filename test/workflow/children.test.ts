@@ -262,11 +262,11 @@ describe("when the parent is cancelled", () => {
   test("a child whose start is in flight is started and then cancelled", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const part = new AbortController();
-      const begun = ctx.scope("part", (scoped) => scoped.runChild(slow), {
+      const started = ctx.scope("part", (scoped) => scoped.runChild(slow), {
         abortSignal: part.signal,
       });
       part.abort();
-      return codeOf(begun);
+      return codeOf(started);
     });
     await using runtime = await TestRuntime.open({ workflows: [parent, slow] });
     expect(await runtime.runWorkflow(parent)).toBe("ERR_CANCELLED");

@@ -4,8 +4,8 @@
  */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { encodeCommand } from "../../src/model/command.ts";
-import { DEDUPE_WINDOW_MS, HISTORY_LIMITS, ID_BYTES } from "../../src/model/limits.ts";
+import { DEDUPE_WINDOW_MS, HISTORY_LIMITS, ID_BYTES } from "../../src/model/base/limits.ts";
+import { encodeCommand } from "../../src/model/commands/command.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
@@ -26,7 +26,7 @@ const signal = encodeCommand({
 });
 
 /** Signals in the history of the run, and requests that are known. */
-async function told(node: Harness): Promise<{ signals: number; requests: number }> {
+async function report(node: Harness): Promise<{ signals: number; requests: number }> {
   let signals = 0;
   for await (const { type } of node.get(listen, "w").history()) {
     if (type === "Signal") signals += 1;
@@ -46,8 +46,8 @@ test("a call that is repeated after the clock has jumped past the dedupe window 
   // The caller has had no answer, and has time left.
   await node.advance(DEDUPE_WINDOW_MS - 2000);
   expect(await node.wait(node.group.accept(signal))).toMatchObject({ type: "applied" });
-  expect(await node.wait(told(node))).toMatchObject({ signals: 1 });
+  expect(await node.wait(report(node))).toMatchObject({ signals: 1 });
   // It still expires eventually.
   await node.advance(2 * DEDUPE_WINDOW_MS);
-  expect(await node.wait(told(node))).toMatchObject({ requests: 0 });
+  expect(await node.wait(report(node))).toMatchObject({ requests: 0 });
 });

@@ -99,10 +99,10 @@ describe("divergence", () => {
   });
 
   test("scenario 115: a branch on non-durable random numbers is detected on a follower", async () => {
-    let dice = 0;
+    let roll = 0;
     const workflow = defineWorkflow({ name: "dice", version: 1 }, async (ctx) => {
-      dice += 1;
-      await ctx.step(dice === 1 ? "heads" : "tails", () => 1);
+      roll += 1;
+      await ctx.step(roll === 1 ? "heads" : "tails", () => 1);
       await ctx.step("end", () => 2);
     });
     const leader = await Harness.open({ workflows: [workflow] });

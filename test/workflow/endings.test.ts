@@ -2,8 +2,8 @@
 // of the function and the end of the run.
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
-import { decodeCommand } from "../../src/model/command.ts";
-import type { Proposal } from "../../src/model/replicated-log.ts";
+import { decodeCommand } from "../../src/model/commands/command.ts";
+import type { Proposal } from "../../src/model/state/replicated-log.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { commandsOf, Harness } from "./harness.ts";
 

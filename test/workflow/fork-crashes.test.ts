@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { decodeCommand } from "../../src/model/command.ts";
+import { decodeCommand } from "../../src/model/commands/command.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { commandsOf, Harness } from "./harness.ts";

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import type { RunName } from "../../src/model/state-keys.ts";
+import type { RunName } from "../../src/model/state/state-keys.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import type { RunGuard, WatchedTurns } from "../../src/workflow/execution/run-guard.ts";
 import { Harness } from "./harness.ts";
@@ -35,7 +35,7 @@ class RecordingGuard implements RunGuard {
     return this.#suspects.has(workflowId) ? "it did not return" : null;
   }
 
-  isAccused({ workflowId }: RunName): boolean {
+  isBlamed({ workflowId }: RunName): boolean {
     return workflowId === this.accused;
   }
 
@@ -72,7 +72,7 @@ describe("turns", () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       look("body");
       let isAsked = false;
-      const asked = ctx.condition(() => {
+      const requested = ctx.condition(() => {
         look("predicate");
         return isAsked;
       });
@@ -82,7 +82,7 @@ describe("turns", () => {
       });
       look("after the step");
       isAsked = true;
-      await asked;
+      await requested;
       await ctx.step("once", () => look("step"), { semantics: "atMostOnce" });
       look("end");
     });

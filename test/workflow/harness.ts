@@ -6,10 +6,10 @@ import { RunHandle } from "../../src/api/run-handle.ts";
 import type { StartRequest } from "../../src/api/service.ts";
 import type { DebounceOptions } from "../../src/api/start-request.ts";
 import { RuntimeClosedError } from "../../src/errors/index.ts";
-import { decodeBatch } from "../../src/model/batch.ts";
-import { type Command, decodeCommand } from "../../src/model/command.ts";
-import { HISTORY_LIMITS, RETENTION } from "../../src/model/limits.ts";
+import { HISTORY_LIMITS, RETENTION } from "../../src/model/base/limits.ts";
+import { type Command, decodeCommand } from "../../src/model/commands/command.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
+import { decodeBatch } from "../../src/model/wire/batch.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { parseDuration } from "../../src/util/duration.ts";
 import { SeededIds } from "../../src/util/ids.ts";
@@ -60,7 +60,7 @@ function debounced({ wait, maxWait }: DebounceOptions): Partial<StartRequest> {
     : { debounceMs, debounceMaxMs: parseDuration(maxWait, "maxWait") };
 }
 
-let lives = 0;
+let boots = 0;
 let runs = 0;
 
 export class Harness {
@@ -104,7 +104,7 @@ export class Harness {
     const disk = options.disk ?? new FakeDisk();
     const log = new FakeLog(disk, scheduler);
     log.commitsAtOnce = options.manual !== true;
-    lives += 1;
+    boots += 1;
     const registry = new Registry();
     for (const workflow of options.workflows) registry.add(workflow);
     const events: string[] = [];
@@ -129,7 +129,7 @@ export class Harness {
       registry,
       scheduler,
       random: new SeededRandom(1),
-      ids: new SeededIds(new SeededRandom(options.idSeed ?? lives)),
+      ids: new SeededIds(new SeededRandom(options.idSeed ?? boots)),
       nodeId: "node-1",
       nodeIdOf: (replicaId) => (replicaId === 1 ? "node-1" : null),
       retention: RETENTION,
@@ -155,7 +155,7 @@ export class Harness {
       onFatal: (error) => fatal.push(error),
     });
     // Entries reported before the restart are delivered through the stream.
-    if (disk.toldIndex > disk.appliedIndex) await finish(scheduler, group.opened);
+    if (disk.notifiedIndex > disk.appliedIndex) await finish(scheduler, group.opened);
     const harness = new Harness({
       scheduler,
       disk,

@@ -203,8 +203,8 @@ describe("abort listeners that throw", () => {
     await realTurn();
     expect(fatal).toEqual([]);
     expect(called).toBe(1011);
-    const told = lines.filter(({ message }) => message === "an abort listener threw");
-    expect(told.slice(-3).map(({ fields }) => fields)).toMatchObject(
+    const reported = lines.filter(({ message }) => message === "an abort listener threw");
+    expect(reported.slice(-3).map(({ fields }) => fields)).toMatchObject(
       ["of the step", "of an object", "of onabort"].map((message) => ({
         workflowId: "a",
         runNumber: 1,

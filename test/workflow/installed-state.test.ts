@@ -254,13 +254,13 @@ test.each(["local", "linearizable"] as const)(
 
 test("a history that is requested just before another state is installed is complete", async () => {
   const { leader, follower, known } = await endedMeanwhile();
-  const asked = (async () => {
+  const requested = (async () => {
     const types: string[] = [];
     for await (const { type } of known.history()) types.push(type);
     return types;
   })();
   follower.log.install(leader.disk);
-  expect((await follower.wait(asked)).length).toBe(4);
+  expect((await follower.wait(requested)).length).toBe(4);
   expectHealthy(follower);
 });
 

@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { encodeBatch } from "../../src/model/batch.ts";
-import { decodeCommand } from "../../src/model/command.ts";
+import { decodeCommand } from "../../src/model/commands/command.ts";
 import { matchesError } from "../../src/model/failure.ts";
+import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { Harness } from "./harness.ts";
 
 function typesOf(node: Harness): string[] {
@@ -283,10 +283,10 @@ describe("load", () => {
   });
 
   test("no step starts while outcomes wait for capacity in the log", async () => {
-    const begun: string[] = [];
+    const started: string[] = [];
     const workflow = defineWorkflow({ name: "held", version: 1 }, async (ctx, name: string) => {
       await ctx.step(name, () => {
-        begun.push(name);
+        started.push(name);
       });
     });
     const node = await Harness.open({ workflows: [workflow], manual: true });
@@ -295,7 +295,7 @@ describe("load", () => {
     node.log.commit();
     await first;
     await node.advance(1);
-    expect(begun).toEqual(["one"]);
+    expect(started).toEqual(["one"]);
     node.log.room = false;
     node.log.drop("overloaded");
     const second = node.start(workflow, "two", { workflowId: "2" });
@@ -303,10 +303,10 @@ describe("load", () => {
     node.log.commit();
     await second;
     await node.advance(50);
-    expect(begun).toEqual(["one"]);
+    expect(started).toEqual(["one"]);
     node.log.room = true;
     node.log.commitsAtOnce = true;
     await node.wait(node.get(workflow, "2").waitForCompletion());
-    expect(begun).toEqual(["one", "two"]);
+    expect(started).toEqual(["one", "two"]);
   });
 });

@@ -9,12 +9,12 @@
 import { describe, expect, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
-import { encodeBatch } from "../../src/model/batch.ts";
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
+import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { EngineSettings } from "../../src/workflow/engine.ts";
-import { type Dice, diceFor } from "../simulation/core/random.ts";
+import { randomFor, type SimRandom } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";
@@ -36,7 +36,7 @@ interface Program {
   level: number;
 }
 
-interface Begun {
+interface StartedStep {
   readonly attempts: number[];
   readonly isOnce: boolean;
 }
@@ -189,7 +189,7 @@ class Node {
     this.workflow = workflow;
   }
 
-  get life(): Harness {
+  get boot(): Harness {
     if (this.harness === null) throw new Error("the node is not open");
     return this.harness;
   }
@@ -199,18 +199,18 @@ class World {
   readonly scheduler = new VirtualScheduler();
   readonly nodes: Node[];
   readonly traces = new Map<string, string[][]>();
-  readonly begun = new Map<string, Begun>();
+  readonly begun = new Map<string, StartedStep>();
   readonly wrong: string[] = [];
   leader = 0;
   term = 1;
   moves = 0;
   installs = 0;
   readonly #seed: number;
-  readonly #dice: Dice;
+  readonly #rng: SimRandom;
 
   constructor(seed: number) {
     this.#seed = seed;
-    this.#dice = diceFor(seed, "moving leadership");
+    this.#rng = randomFor(seed, "moving leadership");
     this.nodes = Array.from({ length: NODES }, (_, at) => new Node(this.#program(at)));
   }
 
@@ -257,22 +257,22 @@ class World {
     { idempotencyKey, attempt }: StepContext,
     { slowMs, isOnce = false }: { slowMs: number; isOnce?: boolean },
   ): Promise<string> {
-    const begun = this.begun.get(idempotencyKey) ?? { attempts: [], isOnce };
-    this.begun.set(idempotencyKey, begun);
-    begun.attempts.push(attempt);
+    const started = this.begun.get(idempotencyKey) ?? { attempts: [], isOnce };
+    this.begun.set(idempotencyKey, started);
+    started.attempts.push(attempt);
     const node = this.nodes[at] as Node;
     if (node.isZombie) this.wrong.push(`node ${at} began ${idempotencyKey} without a majority`);
-    const isDone = commandsOf(node.life).some(
+    const isDone = commandsOf(node.boot).some(
       (command) =>
         command.type === "Checkpoint" &&
         command.outcome.type === "value" &&
         decodePayload(command.outcome.payload, "result") === idempotencyKey,
     );
     if (isDone) this.wrong.push(`node ${at} began ${idempotencyKey}, whose checkpoint it has`);
-    if (begun.attempts.slice(0, -1).some((other) => other >= attempt)) {
-      this.wrong.push(`attempts of ${idempotencyKey}: ${begun.attempts.join()}`);
+    if (started.attempts.slice(0, -1).some((other) => other >= attempt)) {
+      this.wrong.push(`attempts of ${idempotencyKey}: ${started.attempts.join()}`);
     }
-    if (isOnce && begun.attempts.length > 1) this.wrong.push(`${idempotencyKey} ran twice`);
+    if (isOnce && started.attempts.length > 1) this.wrong.push(`${idempotencyKey} ran twice`);
     await this.pause(slowMs);
     return idempotencyKey;
   }
@@ -283,19 +283,19 @@ class World {
 
   async open(at: number): Promise<void> {
     const node = this.node(at);
-    const dice = this.#dice;
+    const rng = this.#rng;
     node.settings = {
-      replay: dice.chance(0.3) ? "always" : "onEviction",
-      maxResidentRuns: dice.chance(0.7) ? 0 : 10_000,
-      idleEvictionMs: dice.chance(0.5) ? 40 : 60_000,
-      hydrationsMax: dice.between(1, 8),
+      replay: rng.chance(0.3) ? "always" : "onEviction",
+      maxResidentRuns: rng.chance(0.7) ? 0 : 10_000,
+      idleEvictionMs: rng.chance(0.5) ? 40 : 60_000,
+      hydrationsMax: rng.between(1, 8),
     };
     const { disk, settings, workflow } = node;
     const { scheduler } = this;
     node.isZombie = false;
     node.isBroken = false;
     node.wasBroken = false;
-    node.isComplete = dice.chance(0.8);
+    node.isComplete = rng.chance(0.8);
     node.harness = await Harness.open({
       workflows: node.isComplete ? [workflow] : [],
       disk,
@@ -305,7 +305,7 @@ class World {
       manual: true,
       lead: false,
     });
-    node.harness.log.savesAtOnce = dice.chance(0.5);
+    node.harness.log.savesAtOnce = rng.chance(0.5);
     this.#slowReads(disk);
   }
 
@@ -314,8 +314,8 @@ class World {
     const { state } = disk;
     if (Object.hasOwn(state, "scan")) return;
     const scan = state.scan.bind(state);
-    const dice = this.#dice;
-    const pause = (): Promise<void> => this.pause(dice.below(3) * dice.below(20));
+    const rng = this.#rng;
+    const pause = (): Promise<void> => this.pause(rng.below(3) * rng.below(20));
     state.scan = async function* (range, options) {
       if (range.gte.startsWith("history/")) await pause();
       yield* scan(range, options);
@@ -326,56 +326,56 @@ class World {
     const node = this.node(at);
     this.leader = at;
     node.disk.term = this.term;
-    node.life.log.contact = true;
-    node.life.log.lead();
+    node.boot.log.contact = true;
+    node.boot.log.lead();
     this.term = node.disk.term;
   }
 
   async crash(at: number): Promise<void> {
     const node = this.node(at);
-    const { life, disk } = node;
+    const { boot, disk } = node;
     // Wait for the reads in flight.
-    await finish(this.scheduler, life.crash());
+    await finish(this.scheduler, boot.crash());
     this.#check(at);
-    const told = disk.entries.length - this.#dice.below(4);
-    disk.toldIndex = Math.max(disk.appliedIndex, told);
-    await this.advance(this.#dice.below(2) * 60);
+    const reported = disk.entries.length - this.#rng.below(4);
+    disk.notifiedIndex = Math.max(disk.appliedIndex, reported);
+    await this.advance(this.#rng.below(2) * 60);
     await this.open(at);
   }
 
   /** Leadership goes to another node, or to the same one again. */
   async move(): Promise<void> {
-    const dice = this.#dice;
+    const rng = this.#rng;
     const from = this.node(this.leader);
     this.moves += 1;
-    const to = dice.below(NODES);
-    const isSilent = to !== this.leader && dice.chance(0.4);
+    const to = rng.below(NODES);
+    const isSilent = to !== this.leader && rng.chance(0.4);
     // Its proposals may still have reached a majority.
-    const { proposed } = from.life.log;
-    const late = dice.chance(0.5) ? proposed.slice(0, dice.below(proposed.length + 1)) : [];
-    from.life.log.proposed = [];
+    const { proposed } = from.boot.log;
+    const late = rng.chance(0.5) ? proposed.slice(0, rng.below(proposed.length + 1)) : [];
+    from.boot.log.proposed = [];
     const commands = late.map(({ command }) => command);
-    const machineTime = from.life.log.machineTimeNow();
+    const machineTime = from.boot.log.machineTimeNow();
     if (isSilent) {
       from.isZombie = true;
-      from.life.log.contact = false;
-    } else if (dice.chance(0.3)) await this.crash(this.leader);
-    else from.life.log.depose();
-    await this.advance(dice.below(3) * dice.below(30));
+      from.boot.log.contact = false;
+    } else if (rng.chance(0.3)) await this.crash(this.leader);
+    else from.boot.log.depose();
+    await this.advance(rng.below(3) * rng.below(30));
     const node = this.node(to);
     if (node.isZombie) this.#wake(node);
-    node.life.log.follow(from.disk);
-    if (commands.length > 0) node.life.log.append(encodeBatch(machineTime, commands), null);
-    if (dice.chance(0.3)) await this.advance(dice.below(10));
+    node.boot.log.follow(from.disk);
+    if (commands.length > 0) node.boot.log.append(encodeBatch(machineTime, commands), null);
+    if (rng.chance(0.3)) await this.advance(rng.below(10));
     this.lead(to);
   }
 
   /** It learns of the term that it has missed. */
   #wake(node: Node): void {
     node.isZombie = false;
-    node.life.log.contact = true;
-    node.life.log.proposed = [];
-    node.life.log.depose();
+    node.boot.log.contact = true;
+    node.boot.log.proposed = [];
+    node.boot.log.depose();
   }
 
   async advance(ms: number): Promise<void> {
@@ -386,15 +386,15 @@ class World {
   follow(at: number, isWhole = false): void {
     if (at === this.leader) return;
     const node = this.node(at);
-    const dice = this.#dice;
+    const rng = this.#rng;
     const leader = this.node(this.leader);
     if (node.isZombie) {
-      if (!isWhole && dice.chance(0.8)) return;
+      if (!isWhole && rng.chance(0.8)) return;
       this.#wake(node);
     }
-    const { log } = node.life;
-    if (!isWhole && dice.chance(0.1)) {
-      leader.life.log.saveAll();
+    const { log } = node.boot;
+    if (!isWhole && rng.chance(0.1)) {
+      leader.boot.log.saveAll();
       if (leader.disk.appliedIndex > log.lastIndex) {
         this.installs += 1;
         log.install(leader.disk);
@@ -402,7 +402,7 @@ class World {
       }
     }
     const entries = leader.disk.entries.slice(log.lastIndex);
-    const count = isWhole ? entries.length : dice.below(4);
+    const count = isWhole ? entries.length : rng.below(4);
     for (const { bytes } of entries.slice(0, count)) log.append(bytes, null);
   }
 
@@ -411,12 +411,12 @@ class World {
     const node = this.node(at);
     if (!node.isComplete) {
       node.isComplete = true;
-      node.life.register(node.workflow);
+      node.boot.register(node.workflow);
     }
     if (!node.wasBroken) return;
     node.isBroken = false;
     for (const workflowId of RUNS) {
-      const retried = node.life.get(node.workflow, workflowId).retry();
+      const retried = node.boot.get(node.workflow, workflowId).retry();
       retried.catch(() => {});
     }
   }
@@ -428,32 +428,32 @@ class World {
   }
 
   async round(): Promise<void> {
-    const dice = this.#dice;
-    await this.advance(dice.chance(0.2) ? dice.below(150) : dice.below(4));
-    const count = dice.below(5);
+    const rng = this.#rng;
+    await this.advance(rng.chance(0.2) ? rng.below(150) : rng.below(4));
+    const count = rng.below(5);
     const leader = this.node(this.leader);
-    leader.life.log.commit((_proposal, at) => at < count);
-    for (let at = 0; at < NODES; at += 1) if (dice.chance(0.5)) this.follow(at);
-    if (dice.chance(0.2)) this.node(dice.below(NODES)).life.log.saveAll();
-    const chance = dice.below(100);
-    const run = leader.life.get(leader.workflow, RUNS[dice.below(RUNS.length)] ?? "");
-    const given = dice.below(1000);
-    if (chance < 15) void run.signal(["a", "b", "c"][dice.below(3)] ?? "a", given).catch(() => {});
-    else if (chance === 15 && dice.chance(0.3)) void run.cancel().catch(() => {});
+    leader.boot.log.commit((_proposal, at) => at < count);
+    for (let at = 0; at < NODES; at += 1) if (rng.chance(0.5)) this.follow(at);
+    if (rng.chance(0.2)) this.node(rng.below(NODES)).boot.log.saveAll();
+    const chance = rng.below(100);
+    const run = leader.boot.get(leader.workflow, RUNS[rng.below(RUNS.length)] ?? "");
+    const input = rng.below(1000);
+    if (chance < 15) void run.signal(["a", "b", "c"][rng.below(3)] ?? "a", input).catch(() => {});
+    else if (chance === 15 && rng.chance(0.3)) void run.cancel().catch(() => {});
     else if (chance < 24) await this.move();
     else if (chance < 27) {
-      const at = dice.below(NODES);
+      const at = rng.below(NODES);
       if (at !== this.leader) await this.crash(at);
     }
-    if (dice.chance(0.1)) this.mend(dice.below(NODES));
-    if (dice.chance(0.02)) this.break(dice.below(NODES));
+    if (rng.chance(0.1)) this.mend(rng.below(NODES));
+    if (rng.chance(0.02)) this.break(rng.below(NODES));
     for (let at = 0; at < NODES; at += 1) this.#check(at);
   }
 
   #check(at: number): void {
-    const { wasBroken, life } = this.node(at);
-    const { fatal, mismatches } = life;
-    const blocked = wasBroken ? [] : life.blocked;
+    const { wasBroken, boot } = this.node(at);
+    const { fatal, mismatches } = boot;
+    const blocked = wasBroken ? [] : boot.blocked;
     expect({ at, fatal, blocked, mismatches }).toEqual({
       at,
       fatal: [],
@@ -464,10 +464,10 @@ class World {
   }
 
   get isOver(): boolean {
-    const { life } = this.node(this.leader);
+    const { boot } = this.node(this.leader);
     // A run may have unconsumed events when its end is committed; it then continues.
-    if (life.group.activeRuns > 0) return false;
-    const ends = commandsOf(life).filter(
+    if (boot.group.activeRuns > 0) return false;
+    const ends = commandsOf(boot).filter(
       ({ type }) => type === "RunComplete" || type === "RunFail",
     );
     const ended = new Set(
@@ -477,7 +477,7 @@ class World {
   }
 
   async end(): Promise<void> {
-    const { log } = this.node(this.leader).life;
+    const { log } = this.node(this.leader).boot;
     for (let round = 0; round < 5000 && !this.isOver; round += 1) {
       if (round % 50 === 0) for (let at = 0; at < NODES; at += 1) this.mend(at);
       await this.advance(2);
@@ -493,7 +493,7 @@ class World {
       this.follow(at, true);
       await this.advance(200);
       this.#check(at);
-      this.node(at).life.log.saveAll();
+      this.node(at).boot.log.saveAll();
     }
     await this.advance(10);
     const rows = this.nodes.map(({ disk }) =>
@@ -515,7 +515,7 @@ class World {
         expect(trace, workflowId).toEqual(longest.slice(0, trace.length));
       }
     }
-    for (const { life } of this.nodes) await finish(this.scheduler, life.crash());
+    for (const { boot } of this.nodes) await finish(this.scheduler, boot.crash());
   }
 
   async play(): Promise<void> {
@@ -523,9 +523,9 @@ class World {
     this.mend(0);
     this.lead(0);
     for (const workflowId of RUNS) {
-      const { life, workflow } = this.node(0);
-      void life.start(workflow, undefined, { workflowId }).catch(() => {});
-      life.log.commit();
+      const { boot, workflow } = this.node(0);
+      void boot.start(workflow, undefined, { workflowId }).catch(() => {});
+      boot.log.commit();
     }
     for (let round = 0; round < ROUNDS && !this.isOver; round += 1) await this.round();
     await this.end();

@@ -10,7 +10,7 @@ import { systemScheduler } from "../../src/util/scheduler.ts";
 import { TaskGroup } from "../../src/util/task-group.ts";
 import { Hydration } from "../../src/workflow/cache/cached-runs.ts";
 import { CheckpointQueue } from "../../src/workflow/execution/checkpoint-queue.ts";
-import { VariableCell } from "../../src/workflow/execution/replicated-var.ts";
+import { VariableCell } from "../../src/workflow/execution/context/replicated-var.ts";
 import { noGuard } from "../../src/workflow/execution/run-guard.ts";
 import { RunRandom } from "../../src/workflow/execution/scope.ts";
 import { Signals } from "../../src/workflow/execution/signals.ts";
@@ -56,7 +56,7 @@ describe("TurnQueue", () => {
             see("timer");
             resolve();
           }, 1);
-          for (const begin = performance.now(); performance.now() < begin + 3; );
+          for (const start = performance.now(); performance.now() < start + 3; );
           queueMicrotask(() => see("turn"));
         },
         // Here its steps are called.
@@ -281,8 +281,8 @@ test("a distant timer is on time after a real machine was suspended", async () =
 
 test("random numbers differ between two scopes of a run, and are the same for the same scope", () => {
   const roll = (scope: string): number[] => {
-    const dice = new RunRandom("00ff", scope);
-    return Array.from({ length: 9 }, () => dice.random());
+    const random = new RunRandom("00ff", scope);
+    return Array.from({ length: 9 }, () => random.random());
   };
   expect(roll("")).toEqual(roll(""));
   expect(roll("")).not.toEqual(roll("item#1/"));

@@ -7,9 +7,9 @@ import { describe, expect, test } from "vitest";
 /** Returns the result of `body`, and how much time has passed for it. */
 async function inRun(body: (ctx: WorkflowContext) => Promise<unknown>): Promise<unknown> {
   const workflow = defineWorkflow({ name: "late", version: 1 }, async (ctx) => {
-    const begin = ctx.now();
+    const start = ctx.now();
     const result = await body(ctx).catch((error: unknown) => (error as { code: string }).code);
-    return [result, ctx.now() - begin];
+    return [result, ctx.now() - start];
   });
   await using runtime = await TestRuntime.open({ workflows: [workflow] });
   return await runtime.runWorkflow(workflow);
@@ -88,9 +88,9 @@ test("a graph node's delay", async () => {
     },
   });
   await using runtime = await TestRuntime.open({ workflows: [graph] });
-  const begin = runtime.now();
+  const start = runtime.now();
   expect(await runtime.runWorkflow(graph, { initialState: {} })).toEqual({ done: true });
-  expect(runtime.now() - begin).toBeLessThan(10);
+  expect(runtime.now() - start).toBeLessThan(10);
 });
 
 describe("outside a workflow", () => {
@@ -99,16 +99,16 @@ describe("outside a workflow", () => {
 
   test("a start delay, a wait and a sleep of the test clock", async () => {
     await using runtime = await TestRuntime.open({ workflows: [echo, waits] });
-    const begin = runtime.now();
+    const start = runtime.now();
     expect(
-      await runtime.runWorkflow(echo, undefined, { startDelay: begin - 1 - runtime.now() }),
+      await runtime.runWorkflow(echo, undefined, { startDelay: start - 1 - runtime.now() }),
     ).toBe("done");
     await runtime.sleep(-5);
     const run = await runtime.startWorkflow(waits);
     await expect(run.waitForCompletion({ timeout: -5 })).rejects.toMatchObject({
       code: "ERR_WAIT_TIMEOUT",
     });
-    expect(runtime.now() - begin).toBeLessThan(10);
+    expect(runtime.now() - start).toBeLessThan(10);
   });
 
   test("a run whose timeout is in the past times out instead of running without a timeout", async () => {

@@ -61,15 +61,15 @@ describe("a run takes the old branch", () => {
       await ctx.sleep("2h");
       return ctx.now();
     };
-    const began: number[] = [];
+    const startedAt: number[] = [];
     const before: Body = async (ctx) => {
-      began.push(ctx.now());
+      startedAt.push(ctx.now());
       return rest(ctx);
     };
     const { result } = await change({ before, after: patched(check, rest) }, { forMs: HOUR });
     const [isPatched, endedAt] = result as [boolean, number];
     expect(isPatched).toBe(false);
-    expect(endedAt - (began[0] ?? 0)).toBeLessThan(2 * HOUR + 100);
+    expect(endedAt - (startedAt[0] ?? 0)).toBeLessThan(2 * HOUR + 100);
   });
 
   test("when a step right after the marker's position waits for a retry, and keeps its attempt count", async () => {

@@ -6,8 +6,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { decodeBatch } from "../../src/model/batch.ts";
-import { decodeCommand } from "../../src/model/command.ts";
+import { decodeCommand } from "../../src/model/commands/command.ts";
+import { decodeBatch } from "../../src/model/wire/batch.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { FakeDisk } from "../support/fake-log.ts";
@@ -167,7 +167,7 @@ slowTest(
         fc.array(anyOp, { minLength: 1, maxLength: 4 }),
         fc.nat(),
         async (ops, seed) => {
-          const dice = new SeededRandom(seed);
+          const random = new SeededRandom(seed);
           const traces: string[][] = [];
           const workflow = defineWorkflow({ name: "program", version: 1 }, async (ctx) => {
             const shared: Shared = { trace: [], level: 0, retryMs: seed % 2 === 0 ? 3 : 60 };
@@ -187,20 +187,20 @@ slowTest(
           const scheduler = new VirtualScheduler();
           const disk = new FakeDisk();
           // In half of the worlds a run is evicted whenever possible, and applied state may or may not be saved.
-          const isForgetful = dice.below(2) === 0;
+          const isForgetful = random.below(2) === 0;
           const settings = {
-            replay: dice.below(2) === 0 ? "always" : "onEviction",
+            replay: random.below(2) === 0 ? "always" : "onEviction",
             maxResidentRuns: isForgetful ? 0 : 10_000,
           } as const;
           // One crash often comes soon after another.
-          const moreCrashes = isForgetful ? 15 * dice.below(3) : 0;
+          const moreCrashes = isForgetful ? 15 * random.below(3) : 0;
           const workflows = [workflow];
           const housekeeping = scheduler;
           const open = async (): Promise<Harness> => {
             const options = { workflows, disk, scheduler, housekeeping, settings, manual: true };
-            const life = await Harness.open(options);
-            life.log.savesAtOnce = !isForgetful || dice.below(2) === 0;
-            return life;
+            const boot = await Harness.open(options);
+            boot.log.savesAtOnce = !isForgetful || random.below(2) === 0;
+            return boot;
           };
           let node = await open();
           void node.start(workflow, undefined, { workflowId: "p" }).catch(() => {});
@@ -212,13 +212,14 @@ slowTest(
               events.some((event) => event.endsWith(" p") && !event.startsWith("started")),
             );
           for (let round = 0; round < 1000 && !isOver(); round += 1) {
-            await node.advance(dice.below(4));
+            await node.advance(random.below(4));
             // A proposer's order is kept by every log.
-            const count = 1 + dice.below(4);
+            const count = 1 + random.below(4);
             node.log.commit((_proposal, at) => at < count);
             const run = node.get(workflow, "p");
-            const chance = dice.below(100);
-            if (chance < 8) void run.signal(dice.below(2) === 0 ? "a" : "b", round).catch(() => {});
+            const chance = random.below(100);
+            if (chance < 8)
+              void run.signal(random.below(2) === 0 ? "a" : "b", round).catch(() => {});
             else if (chance < 9 && round > 5) void run.cancel().catch(() => {});
             else if (chance < 12) {
               node.log.depose();
@@ -227,14 +228,14 @@ slowTest(
             } else if (chance < 15 + moreCrashes) {
               await node.crash();
               // If the state was not saved, all but the last entries were reported.
-              const told = disk.entries.length - dice.below(4);
-              disk.toldIndex = Math.max(disk.appliedIndex, told);
-              await node.advance(dice.below(2) * 100);
+              const reported = disk.entries.length - random.below(4);
+              disk.notifiedIndex = Math.max(disk.appliedIndex, reported);
+              await node.advance(random.below(2) * 100);
               node = await open();
               all.push(node);
             }
           }
-          for (const life of all) expect([...life.fatal, ...life.blocked]).toEqual([]);
+          for (const boot of all) expect([...boot.fatal, ...boot.blocked]).toEqual([]);
           expect(isOver()).toBe(true);
           ended += 1;
           if (commandsOf(node).some(({ type }) => type === "Cancel")) cancelled += 1;
@@ -246,7 +247,7 @@ slowTest(
             /^(timer|operation)\//.test(key),
           );
           expect(left).toEqual([]);
-          const lives = traces.length;
+          const boots = traces.length;
           for (const replay of ["onEviction", "always"] as const) {
             const follower = await Harness.open({
               workflows: [workflow],
@@ -261,7 +262,7 @@ slowTest(
             expect([...follower.blocked, ...follower.fatal]).toEqual([]);
             expect(follower.mismatches).toEqual([]);
           }
-          expect(traces.length).toBeGreaterThan(lives);
+          expect(traces.length).toBeGreaterThan(boots);
           // A node may answer a marker otherwise than the log does later. Nothing that follows has an effect, and the run is replayed.
           const calls = traces.map((trace) => untilWrongAnswer(trace, traces.at(-1) ?? []));
           const longest = calls.reduce((one, other) => (other.length > one.length ? other : one));
@@ -287,7 +288,7 @@ test("a fork takes the path of its source run up to the fork point (SEED=2026122
     fc.array(anyOp, { minLength: 1, maxLength: 4 }),
     fc.nat(),
     async (ops, seed) => {
-      const dice = new SeededRandom(seed);
+      const random = new SeededRandom(seed);
       const calls: Required<Shared>[] = [];
       const workflow = defineWorkflow({ name: "program", version: 1 }, async (ctx) => {
         const shared: Required<Shared> = {
@@ -300,13 +301,13 @@ test("a fork takes the path of its source run up to the fork point (SEED=2026122
         calls.push(shared);
         await runOps(ctx, ops, "", shared);
       });
-      const settings = { replay: dice.below(2) === 0 ? "always" : "onEviction" } as const;
+      const settings = { replay: random.below(2) === 0 ? "always" : "onEviction" } as const;
       const node = await Harness.open({ workflows: [workflow], settings });
       /** The longest trace of a run; with "replay always" its function is called many times. */
       const pathOf = async (run: { waitForCompletion(): Promise<unknown> }): Promise<Shared> => {
         calls.length = 0;
-        await node.advance(dice.below(30));
-        if (dice.below(4) === 0) await node.wait(node.get(workflow, "p").cancel());
+        await node.advance(random.below(30));
+        if (random.below(4) === 0) await node.wait(node.get(workflow, "p").cancel());
         await node.wait(run.waitForCompletion()).catch(() => {});
         return calls.reduce((one, other) => (other.trace.length > one.trace.length ? other : one));
       };
@@ -318,7 +319,7 @@ test("a fork takes the path of its source run up to the fork point (SEED=2026122
       let before = await pathOf(run);
       for (let generation = 0; generation < 3; generation += 1) {
         const { historyLength } = await node.wait(run.describe());
-        const from = dice.below(historyLength);
+        const from = random.below(historyLength);
         const keys = await node.wait(keysOf(run.history()));
         // A marker is answered ahead of its record, and what follows it belongs after that record.
         const uncopied = before.markers?.find(({ key }) => keys.indexOf(key) >= from);

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue } from "../../src/api/queue.ts";
 import { RuntimeClosedError } from "../../src/errors/index.ts";
-import { type Command, decodeCommand } from "../../src/model/command.ts";
+import { type Command, decodeCommand } from "../../src/model/commands/command.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { commandsOf, Harness, type HarnessOptions } from "./harness.ts";

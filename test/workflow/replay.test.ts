@@ -88,8 +88,8 @@ describe("replay always", () => {
     expect(await node.run(workflow)).toBe("slow");
     expect(generations).toHaveLength(2);
     expect(generations[1]).toBeGreaterThan(generations[0] ?? 0);
-    const begun = commandsOf(node).filter((command) => command.type === "StepAttemptStarted");
-    expect(begun).toEqual([expect.not.objectContaining({ interrupted: true })]);
+    const started = commandsOf(node).filter((command) => command.type === "StepAttemptStarted");
+    expect(started).toEqual([expect.not.objectContaining({ interrupted: true })]);
   });
 
   test("an at-most-once step is not mistaken for an interrupted one", async () => {
@@ -161,10 +161,10 @@ describe("a dropped executor", () => {
   test("is inert: its late calls create no operation, throw nothing and never settle", async () => {
     const trace: string[] = [];
     let resume: () => void = () => {};
-    let lives = 0;
+    let boots = 0;
     const workflow = workflowOf(async (ctx) => {
-      lives += 1;
-      const own = lives;
+      boots += 1;
+      const own = boots;
       const late = async (): Promise<void> => {
         // A non-durable await beside a pending operation, which cannot be detected.
         await new Promise<void>((resolve) => {
@@ -249,7 +249,7 @@ describe("a dropped executor", () => {
     });
     await node.start(workflow);
     await node.advance(10_000);
-    const parked = commandsOf(node).some(({ type }) => type === "RunParked");
-    expect(parked).toBe(leaves);
+    const suspended = commandsOf(node).some(({ type }) => type === "RunParked");
+    expect(suspended).toBe(leaves);
   });
 });

@@ -10,7 +10,7 @@ import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type CalmLog, makeCalmLog } from "../machine/support/calm-log.ts";
 import { allRows, shownRuns } from "../machine/support/shown.ts";
-import { type Dice, diceFor } from "../simulation/core/random.ts";
+import { randomFor, type SimRandom } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { finish } from "../support/log-node.ts";
 import { cases } from "../support/suite.ts";
@@ -33,14 +33,14 @@ class World {
   installs = 0;
   restarts = 0;
   readonly #expected: CalmLog;
-  readonly #dice: Dice;
+  readonly #random: SimRandom;
   /** Numbers of the replicas whose process was killed. */
   readonly #dead = new Set<number>();
   #onDeath = (): void => {};
 
   constructor(seed: number, expected: CalmLog) {
     this.#expected = expected;
-    this.#dice = diceFor(seed, "replicas");
+    this.#random = randomFor(seed, "replicas");
     const { scheduler } = this;
     this.disks = seeds(REPLICAS, seed).map((one) => new MemoryDisk({ seed: one, scheduler }));
   }
@@ -62,15 +62,15 @@ class World {
   async move(): Promise<void> {
     // One may have died since the last move ended.
     await this.restartDead();
-    const dice = this.#dice;
-    const at = Math.min(dice.below(REPLICAS), dice.below(REPLICAS));
+    const random = this.#random;
+    const at = Math.min(random.below(REPLICAS), random.below(REPLICAS));
     const died = new Promise<boolean>((resolve) => {
       this.#onDeath = () => resolve(false);
     });
     const isWhole = await Promise.race([this.#act(at).then(() => true), died]);
     // A replica that takes a snapshot from a crashing one would wait forever.
     if (!isWhole) this.kill(at);
-    else if (!this.#dead.has(at) && dice.chance(0.3)) await this.check(this.#replica(at));
+    else if (!this.#dead.has(at) && random.chance(0.3)) await this.check(this.#replica(at));
   }
 
   kill(at: number): void {
@@ -90,19 +90,19 @@ class World {
   }
 
   async #act(at: number): Promise<void> {
-    const dice = this.#dice;
+    const random = this.#random;
     const replica = this.#replica(at);
-    const roll = dice.below(40);
+    const roll = random.below(40);
     if (roll < 6) {
       const from = replica.log.lastIndex() - ORIGIN;
-      const batches = this.#expected.batches.slice(from, from + dice.between(1, 3));
+      const batches = this.#expected.batches.slice(from, from + random.between(1, 3));
       if (batches.length > 0) await replica.append(batches);
-    } else if (roll < 16) replica.deliver(dice.between(1, 3));
+    } else if (roll < 16) replica.deliver(random.between(1, 3));
     else if (roll < 22) replica.want();
     else if (roll < 28) await replica.write();
     else if (roll < 34) replica.tell();
     else if (roll < 37) {
-      if (await replica.install(this.#replica(dice.below(REPLICAS)))) this.installs += 1;
+      if (await replica.install(this.#replica(random.below(REPLICAS)))) this.installs += 1;
     } else if (roll === 37) this.kill(at);
     else if (roll === 38) this.#killSoon(at);
     else await new Promise<void>((resolve) => this.scheduler.setTimeout(resolve, SAVED_WITHIN_MS));
@@ -111,7 +111,7 @@ class World {
   /** Before, during or after one of the next writes. */
   #killSoon(at: number): void {
     const disk = this.disks[at] as MemoryDisk;
-    disk.crashAt(disk.pointsPassed + this.#dice.between(1, 12), () => {
+    disk.crashAt(disk.pointsPassed + this.#random.between(1, 12), () => {
       this.#dead.add(at);
       this.#onDeath();
     });

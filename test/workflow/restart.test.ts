@@ -97,7 +97,7 @@ describe("restart", () => {
       await scheduler.run({ until: () => disk.entries.length >= point });
       await before.crash();
       const committed = [...before.events];
-      if (kind === "told and not saved") disk.toldIndex = disk.entries.length;
+      if (kind === "told and not saved") disk.notifiedIndex = disk.entries.length;
       const after = await Harness.open({ workflows: [journey], disk, scheduler });
       // The caller repeats its call; the run is there, or is started now.
       const result = await after.run(journey, 100, { workflowId: "j" });
@@ -129,10 +129,10 @@ describe("restart", () => {
     await before.start(journey, 2, { workflowId: "goes on" });
     await before.crash();
     expect(disk.appliedIndex).toBe(1);
-    disk.toldIndex = disk.entries.length;
+    disk.notifiedIndex = disk.entries.length;
     const after = await Harness.open({ workflows: [journey], disk, scheduler });
     expect(after.events).toEqual([]);
-    expect(after.group.appliedIndex).toBeGreaterThanOrEqual(disk.toldIndex);
+    expect(after.group.appliedIndex).toBeGreaterThanOrEqual(disk.notifiedIndex);
     const known = after.get(journey, "ended");
     expect(await after.wait(known.waitForCompletion())).toMatchObject({ total: 14 });
     await after.wait(after.get(journey, "goes on").waitForCompletion());
@@ -152,12 +152,12 @@ describe("restart", () => {
     await before.start(workflow, undefined, { workflowId: "s" });
     await before.advance(20_000);
     await before.crash();
-    const begun = scheduler.wallMs() - 20_000;
+    const started = scheduler.wallMs() - 20_000;
     await scheduler.run({ untilMs: scheduler.now() + 10_000 });
     const after = await Harness.open({ workflows: [workflow], disk, scheduler });
     const woken = await after.wait(after.get(workflow, "s").waitForCompletion());
-    expect(woken - begun).toBeGreaterThanOrEqual(60_000);
-    expect(woken - begun).toBeLessThan(60_020);
+    expect(woken - started).toBeGreaterThanOrEqual(60_000);
+    expect(woken - started).toBeLessThan(60_020);
   });
 
   test("a timer that became due during downtime fires immediately after the start", async () => {
@@ -172,10 +172,10 @@ describe("restart", () => {
     await before.advance(1000);
     await before.crash();
     await scheduler.run({ untilMs: scheduler.now() + 3_600_000 });
-    const began = scheduler.now();
+    const startedAt = scheduler.now();
     const after = await Harness.open({ workflows: [workflow], disk, scheduler });
     expect(await after.wait(after.get(workflow, "d").waitForCompletion())).toBe("woken");
-    expect(scheduler.now() - began).toBeLessThan(100);
+    expect(scheduler.now() - startedAt).toBeLessThan(100);
   });
 
   test("a run resumes when its definition is registered later", async () => {

@@ -48,8 +48,8 @@ describe.each([51, 52, 53])("a node that was down (SEED=%d)", (seed) => {
     await cluster.caughtUp(away.id);
     expect(away.group.cachedRunCount).toBe(6);
     // A caller on that node gets an end that happened while the node was down.
-    const asked = { workflowId: "before-0", runNumber: 1 };
-    const waiting = away.group.calls.ending(asked, {
+    const requested = { workflowId: "before-0", runNumber: 1 };
+    const waiting = away.group.calls.ending(requested, {
       timeoutMs: undefined,
       abortSignal: undefined,
     });

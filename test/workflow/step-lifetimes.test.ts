@@ -36,11 +36,11 @@ function never(): Promise<never> {
 
 describe("timeouts", () => {
   test("scenario 31: totalTimeout bounds the step with its retries and aborts the attempt in flight", async () => {
-    const begun: number[] = [];
+    const started: number[] = [];
     const reasons: string[] = [];
     const workflow = oneStep(
       ({ abortSignal }) => {
-        begun.push(node.scheduler.now());
+        started.push(node.scheduler.now());
         abortSignal.addEventListener("abort", () => {
           reasons.push((abortSignal.reason as Error).message);
         });
@@ -53,7 +53,7 @@ describe("timeouts", () => {
     expect(node.scheduler.now()).toBeGreaterThanOrEqual(1000);
     expect(node.scheduler.now()).toBeLessThan(1100);
     // 0, 400, 900 (the pauses are 100 and 200); the last one has 100 ms left.
-    expect(begun).toHaveLength(3);
+    expect(started).toHaveLength(3);
     expect(reasons.map((reason) => reason.slice(0, 10))).toEqual([
       "An attempt",
       "An attempt",
@@ -113,10 +113,10 @@ describe("timeouts", () => {
     const { disk, scheduler } = first;
     await scheduler.run({ untilMs: scheduler.now() + 2000 });
     const next = await Harness.open({ workflows: [workflow], disk, scheduler });
-    const told = await next.wait(next.get(workflow, "t").waitForCompletion(), 1000);
-    expect(told[0]).toContain("failed after 2 attempts");
+    const reported = await next.wait(next.get(workflow, "t").waitForCompletion(), 1000);
+    expect(reported[0]).toContain("failed after 2 attempts");
     // The attempt may have run, so it must not count as not started.
-    expect(told[1]).toContain("StepInterruptedError");
+    expect(reported[1]).toContain("StepInterruptedError");
   });
 
   test("scenario 32: an attempt that stops heartbeating is retried with the last heartbeat's details", async () => {

@@ -10,7 +10,7 @@ import {
 import { matchesError } from "../../src/model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../../src/model/retry-policy.ts";
 import { decodeRunEvents } from "../../src/model/run-record.ts";
-import { parseHistoryKey } from "../../src/model/state-keys.ts";
+import { parseHistoryKey } from "../../src/model/state/state-keys.ts";
 import { Harness } from "./harness.ts";
 
 /** A run with one step that throws `failures` times. Returns the start time of each attempt. */
@@ -40,8 +40,8 @@ async function attempts(
   return { begun, result, node };
 }
 
-function gaps(begun: readonly number[]): number[] {
-  return begun.slice(1).map((at, index) => at - (begun[index] ?? 0));
+function gaps(started: readonly number[]): number[] {
+  return started.slice(1).map((at, index) => at - (started[index] ?? 0));
 }
 
 describe("retries", () => {

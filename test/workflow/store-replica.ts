@@ -7,14 +7,14 @@ import type {
   LogPosition,
   LogSink,
   ReplicatedLog,
-} from "../../src/model/replicated-log.ts";
-import type { StateChanges, StateReader } from "../../src/model/state-reader.ts";
+} from "../../src/model/state/replicated-log.ts";
+import type { StateChanges, StateReader } from "../../src/model/state/state-reader.ts";
 import { Overlay } from "../../src/storage/group/overlay.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import type { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import type { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
-import { loadState, StateHost, type StateListener } from "../../src/workflow/apply/state-host.ts";
+import { ApplyLoop, loadState, type StateListener } from "../../src/workflow/apply/apply-loop.ts";
 import { Proposals } from "../../src/workflow/leader/proposals.ts";
 import { install, sweep } from "../storage/snapshots.ts";
 import { ALONE, IDENTITY, part } from "../storage/values.ts";
@@ -42,7 +42,7 @@ const IDLE: StateListener = {
 /** One process instance of a replica. */
 export class StoreReplica implements ReplicatedLog {
   readonly group = 1;
-  readonly host: StateHost;
+  readonly host: ApplyLoop;
   readonly fatal: unknown[] = [];
   readonly #store: NodeStore;
   #sink: LogSink | null = null;
@@ -61,7 +61,7 @@ export class StoreReplica implements ReplicatedLog {
     this.#store = store;
     this.deliveredIndex = this.log.appliedIndex;
     const { scheduler, ...state } = parts;
-    this.host = new StateHost({
+    this.host = new ApplyLoop({
       log: this,
       proposals: new Proposals({ log: this, scheduler }),
       listener: IDLE,
@@ -78,14 +78,14 @@ export class StoreReplica implements ReplicatedLog {
     if (!store.groups.includes(1)) {
       await store.createGroup({ group: 1, replicaId: 7, confState: ALONE });
     }
-    const { diskState, appliedIndex, toldIndex } = store.group(1);
+    const { diskState, appliedIndex, notifiedIndex } = store.group(1);
     const overlay = new Overlay(diskState);
     overlay.reset(appliedIndex);
     const machine = new Machine({ group: 1, state: overlay });
     await loadState(machine, diskState);
     const replica = new StoreReplica(store, { machine, overlay, scheduler });
     const opened = replica.host.open();
-    replica.deliver(toldIndex - appliedIndex);
+    replica.deliver(notifiedIndex - appliedIndex);
     await opened;
     return replica;
   }
@@ -99,8 +99,8 @@ export class StoreReplica implements ReplicatedLog {
   }
 
   get position(): LogPosition {
-    const { appliedIndex, toldIndex, generation } = this.log;
-    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, toldIndex), generation };
+    const { appliedIndex, notifiedIndex, generation } = this.log;
+    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, notifiedIndex), generation };
   }
 
   get isLoading(): boolean {
@@ -114,8 +114,8 @@ export class StoreReplica implements ReplicatedLog {
       return { term: 1, index: first + at, type: "normal", data } as const;
     });
     const hardState = { term: TERM, vote: 0, commit: first + batches.length - 1 };
-    const toldIndex = this.isLoading ? undefined : this.host.appliedIndex;
-    await this.#store.flush([part({ entries, hardState, toldIndex })]);
+    const notifiedIndex = this.isLoading ? undefined : this.host.appliedIndex;
+    await this.#store.flush([part({ entries, hardState, notifiedIndex })]);
   }
 
   /** Delivers up to this many more entries to the host. */
@@ -191,8 +191,8 @@ export class StoreReplica implements ReplicatedLog {
 
   applied(): void {}
 
-  save(given: Given): void {
-    if (given.generation === this.log.generation) this.#given.push(given);
+  save(input: Given): void {
+    if (input.generation === this.log.generation) this.#given.push(input);
   }
 
   propose(): void {}

@@ -54,11 +54,11 @@ describe("reading", () => {
         expect(part.step).toBe("step:talk#0");
       }
     };
-    const begin = node.scheduler.now();
+    const start = node.scheduler.now();
     await node.wait(follow());
     expect(seen.map(([word]) => word)).toEqual(["a", "b", "c"]);
-    expect(seen.map(([, at]) => Math.floor((at - begin) / 100))).toEqual([0, 1, 2]);
-    expect(node.scheduler.now() - begin).toBeGreaterThanOrEqual(1300);
+    expect(seen.map(([, at]) => Math.floor((at - start) / 100))).toEqual([0, 1, 2]);
+    expect(node.scheduler.now() - start).toBeGreaterThanOrEqual(1300);
     expect(await node.wait(read(run, "words"))).toEqual(["0 a", "1 b", "2 c"]);
     expect(await node.wait(read(run, "words", { from: 2 }))).toEqual(["2 c"]);
     expect(await node.wait(read(run, "others"))).toEqual([]);

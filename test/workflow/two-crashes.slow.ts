@@ -136,7 +136,7 @@ describe.each(RUNS)("after two crashes a run of $workflow.name ends", ({ workflo
         await node.crash();
         await starting;
         isFine(node);
-        if (kind === "told and not saved") disk.toldIndex = disk.entries.length;
+        if (kind === "told and not saved") disk.notifiedIndex = disk.entries.length;
         await pass(scheduler, 2 * MINUTE);
       }
       const last = await open(disk, scheduler);
@@ -179,7 +179,7 @@ describe.each(RUNS)("after two crashes a run of $workflow.name ends", ({ workflo
 
 describe("an attempt whose start was recorded while its run was evicted", () => {
   /** A node that crashes once the run is evicted after its first attempt. */
-  async function parked(scheduler: VirtualScheduler, disk: FakeDisk): Promise<void> {
+  async function suspended(scheduler: VirtualScheduler, disk: FakeDisk): Promise<void> {
     attempts = [];
     const node = await open(disk, scheduler);
     await node.start(patient, undefined, { workflowId: "p" });
@@ -203,7 +203,7 @@ describe("an attempt whose start was recorded while its run was evicted", () => 
   test("is followed by another attempt after a restart that reads it from the log", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
-    await parked(scheduler, disk);
+    await suspended(scheduler, disk);
     await announced(scheduler, disk);
     const third = await open(disk, scheduler);
     const run = third.get(patient, "p");
@@ -215,7 +215,7 @@ describe("an attempt whose start was recorded while its run was evicted", () => 
   test("is followed by another attempt on a follower that becomes leader", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
-    await parked(scheduler, disk);
+    await suspended(scheduler, disk);
     const follower = await open(new FakeDisk(), scheduler, false);
     follower.log.follow(disk);
     await pass(scheduler, MINUTE / 2);

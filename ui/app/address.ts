@@ -3,7 +3,7 @@
  * view, and the Back button works.
  */
 import { signal } from "@preact/signals";
-import type { RunRow } from "../../src/server/answers.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { isAge } from "../../src/view/period.ts";
 
 /** Status filter of the run list. */

@@ -1,6 +1,6 @@
 /** Client for the HTTP API of the node that serves the page. */
 import { signal } from "@preact/signals";
-import type { AsOf, MessageAnswer, ProblemAnswer } from "../../src/server/answers.ts";
+import type { AsOf, MessageAnswer, ProblemAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { syncClock } from "./clock.ts";
 

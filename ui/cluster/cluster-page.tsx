@@ -1,6 +1,6 @@
 /** The cluster page: the members and their status. */
 
-import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/server/answers.ts";
+import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/http/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { hasDatabase } from "../app/api.ts";

@@ -4,7 +4,7 @@
  * not report that a follower has died.
  */
 import { computed, effect, signal } from "@preact/signals";
-import type { ClusterAnswer } from "../../src/server/answers.ts";
+import type { ClusterAnswer } from "../../src/http/answers.ts";
 import { hasMajority } from "../../src/view/cluster.ts";
 import { address } from "../app/address.ts";
 import { checkQuorum, hasDatabase, hasQuorum, loseQuorum, read } from "../app/api.ts";

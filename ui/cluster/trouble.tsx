@@ -1,5 +1,5 @@
 /** The warning in the top bar while the cluster is not healthy. */
-import type { BrokenLinkAnswer, MemberAnswer } from "../../src/server/answers.ts";
+import type { BrokenLinkAnswer, MemberAnswer } from "../../src/http/answers.ts";
 import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { hasQuorum } from "../app/api.ts";

@@ -1,7 +1,7 @@
 /** State of the open graph run: its nodes and edges, and the status of their executions. */
 
 import { computed, effect, signal } from "@preact/signals";
-import type { RunAnswer } from "../../src/server/answers.ts";
+import type { RunAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { type OperationName, operationName } from "../../src/view/operation-name.ts";
 import { ProblemError, runPath, sendQuery, UnreachableError } from "../app/api.ts";

@@ -1,5 +1,5 @@
 /** The position of a queued run. */
-import type { QueueAnswer } from "../../src/server/answers.ts";
+import type { QueueAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { read } from "../app/api.ts";

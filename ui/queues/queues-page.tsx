@@ -1,5 +1,5 @@
 /** The queues page: run counts, limits and longest keys of each queue. */
-import type { QueuesAnswer } from "../../src/server/answers.ts";
+import type { QueuesAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { limitsText } from "../../src/view/queue.ts";
 import { read, send } from "../app/api.ts";

@@ -1,7 +1,7 @@
 /** Actions on the open run. Those that the user's role does not allow are hidden. */
 
 import { useSignal } from "@preact/signals";
-import type { RunAnswer } from "../../src/server/answers.ts";
+import type { RunAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { navigate } from "../app/address.ts";
 import { errorText, runPath, send } from "../app/api.ts";

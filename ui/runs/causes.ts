@@ -1,6 +1,6 @@
 /** State of the causes, and of the node's bulk operations. */
 import { computed, signal } from "@preact/signals";
-import type { CausesAnswer } from "../../src/server/answers.ts";
+import type { CausesAnswer } from "../../src/http/answers.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
 import { address } from "../app/address.ts";
 import { errorText, read, send, UnreachableError } from "../app/api.ts";

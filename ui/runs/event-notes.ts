@@ -1,6 +1,6 @@
 /** Texts of the open run's events, with what only other data can add: ids of children, inputs of tools, configs of graph nodes. */
 import { computed } from "@preact/signals";
-import type { HistoryEventAnswer } from "../../src/server/answers.ts";
+import type { HistoryEventAnswer } from "../../src/http/answers.ts";
 import { eventText } from "../../src/view/events.ts";
 import { operationName } from "../../src/view/operation-name.ts";
 import { configOf } from "../graph/graph-run.ts";

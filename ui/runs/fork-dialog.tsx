@@ -5,7 +5,7 @@ import type {
   RunAnswer,
   RunRow,
   StartedAnswer,
-} from "../../src/server/answers.ts";
+} from "../../src/http/answers.ts";
 import { eventText } from "../../src/view/events.ts";
 import { navigate } from "../app/address.ts";
 import { runPath } from "../app/api.ts";

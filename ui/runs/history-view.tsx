@@ -1,7 +1,7 @@
 /** The event list of the open run. It is virtualized: only events in or near the viewport are rendered. */
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { HistoryEventAnswer } from "../../src/server/answers.ts";
+import type { HistoryEventAnswer } from "../../src/http/answers.ts";
 import { errorOfEvent } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { navigate } from "../app/address.ts";

@@ -2,7 +2,7 @@
 import { type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { RunRow } from "../../src/server/answers.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { address, isOpen } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
 import { Causes, LeaveCause } from "./causes-view.tsx";

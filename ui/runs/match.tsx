@@ -1,5 +1,5 @@
 /** Shows where a search found its text in a run. */
-import type { RunRow } from "../../src/server/answers.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { parseSearch, patternOf } from "../../src/util/search-text.ts";
 import { address } from "../app/address.ts";
 

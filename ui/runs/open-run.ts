@@ -1,6 +1,6 @@
 /** State of the open run: its description and its history so far. After a change, only new events are fetched. */
 import { computed, effect, signal } from "@preact/signals";
-import type { HistoryAnswer, HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
+import type { HistoryAnswer, HistoryEventAnswer, RunAnswer } from "../../src/http/answers.ts";
 import { timelineOf } from "../../src/view/timeline.ts";
 import { address } from "../app/address.ts";
 import { errorText, ProblemError, read, runPath } from "../app/api.ts";

@@ -7,7 +7,7 @@ import type {
   AwaitedSignal,
   RunAnswer,
   RunRow,
-} from "../../src/server/answers.ts";
+} from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { occurrenceName, operationName } from "../../src/view/operation-name.ts";
 import { follow, linkTo, runAddress } from "../app/address.ts";

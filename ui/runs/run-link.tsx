@@ -1,5 +1,5 @@
 /** A run in a list: its status icon, id, workflow, status text and activity strip. */
-import type { ForkedRunAnswer, RunRow } from "../../src/server/answers.ts";
+import type { ForkedRunAnswer, RunRow } from "../../src/http/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { briefOf, summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, isOpen, linkTo, runAddress } from "../app/address.ts";

@@ -6,7 +6,7 @@ import type {
   RunRow,
   RunsAnswer,
   WorkflowsAnswer,
-} from "../../src/server/answers.ts";
+} from "../../src/http/answers.ts";
 import { PERIOD_FORMS, parsePeriod } from "../../src/view/period.ts";
 import { address, type Show } from "../app/address.ts";
 import { errorText, type Params, ProblemError, read, UnreachableError } from "../app/api.ts";

@@ -1,6 +1,6 @@
 /** The open run: its status, timeline, variables and history. */
 
-import type { RunAnswer } from "../../src/server/answers.ts";
+import type { RunAnswer } from "../../src/http/answers.ts";
 import { tokensText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { runningSteps } from "../../src/view/running-steps.ts";

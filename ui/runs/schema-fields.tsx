@@ -23,15 +23,15 @@ const NUMBER = {
 };
 const INTEGER = { pattern: " *-?\\d+ *", title: "A whole number, such as 1234" };
 
-function fieldsOf(given: unknown): Field[] {
-  const schema = (given ?? {}) as Schema;
+function fieldsOf(input: unknown): Field[] {
+  const schema = (input ?? {}) as Schema;
   const { properties = {}, required = [] } = schema;
   const fields = Object.entries(properties).map(([property, own]) => ({
     property,
     schema: own,
     isRequired: required.includes(property),
   }));
-  return fields.length > 0 ? fields : [{ property: null, schema, isRequired: given !== null }];
+  return fields.length > 0 ? fields : [{ property: null, schema, isRequired: input !== null }];
 }
 
 /** Shows the fields. `name` labels a value that is not an object. */

@@ -1,6 +1,6 @@
 /** Selected runs, and bulk actions on them. */
 import { computed, signal } from "@preact/signals";
-import type { RunRow } from "../../src/server/answers.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { allows, type RunAction } from "./allowed.ts";
 import { rowKey } from "./feed.ts";

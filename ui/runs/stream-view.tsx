@@ -6,7 +6,7 @@ import type {
   StreamAnswer,
   StreamPartAnswer,
   StreamSummary,
-} from "../../src/server/answers.ts";
+} from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { errorText, read, runPath } from "../app/api.ts";
 import { isAtWork, run } from "./open-run.ts";

@@ -1,5 +1,5 @@
 /** The activity strip of a list row: when the run's steps ran and which failed, on its own time axis. */
-import type { RunRow } from "../../src/server/answers.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { axisOf } from "../../src/view/axis.ts";
 import { joined } from "../../src/view/lanes.ts";
 

@@ -5,7 +5,7 @@
 import { useSignal } from "@preact/signals";
 import { type ComponentChildren, Fragment } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
-import type { ChildAnswer, RunAnswer } from "../../src/server/answers.ts";
+import type { ChildAnswer, RunAnswer } from "../../src/http/answers.ts";
 import { type Axis, axisOf } from "../../src/view/axis.ts";
 import { operationName, rowName } from "../../src/view/operation-name.ts";
 import { briefOf, summarizeStatus } from "../../src/view/status.ts";

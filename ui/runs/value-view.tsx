@@ -6,7 +6,7 @@ import type {
   HistoryEventAnswer,
   RunAnswer,
   StackFrame,
-} from "../../src/server/answers.ts";
+} from "../../src/http/answers.ts";
 import { errorOfEvent } from "../../src/view/events.ts";
 import { errorText, read, runPath } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";

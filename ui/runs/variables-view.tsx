@@ -1,5 +1,5 @@
 /** The replicated variables of the open run, now or at the selected event. */
-import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
+import type { HistoryEventAnswer, ValuePreview } from "../../src/http/answers.ts";
 import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
 import { follow, linkTo, navigate } from "../app/address.ts";

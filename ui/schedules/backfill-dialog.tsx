@@ -1,6 +1,6 @@
 /** Starts the runs that a schedule has missed. */
 import { useSignal } from "@preact/signals";
-import type { ScheduleAnswer } from "../../src/server/answers.ts";
+import type { ScheduleAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { PERIOD_FORMS, parsePeriod } from "../../src/view/period.ts";
 import { send } from "../app/api.ts";

@@ -1,7 +1,7 @@
 /** Schedules with their last runs, their next times and their actions: all of them as a page, or those of one workflow. */
 
 import { type Signal, useSignal } from "@preact/signals";
-import type { ScheduleAnswer, SchedulesAnswer } from "../../src/server/answers.ts";
+import type { ScheduleAnswer, SchedulesAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { lengthText, timesText } from "../../src/view/format.ts";
 import type { Mark } from "../../src/view/status.ts";

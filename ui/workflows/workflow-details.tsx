@@ -1,6 +1,6 @@
 /** The detail pane of a workflow: run statistics, time per step, and the nodes that have it. */
 import { useSignal } from "@preact/signals";
-import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/server/answers.ts";
+import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/http/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { mayOperate } from "../app/live.ts";

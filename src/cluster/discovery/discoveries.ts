@@ -15,8 +15,8 @@ export class KnownCandidates implements CandidateSource {
   readonly #start: (self: DiscoveringNode) => void;
   #addresses: readonly string[] = [];
 
-  constructor(begin: (self: DiscoveringNode) => void) {
-    this.#start = begin;
+  constructor(start: (self: DiscoveringNode) => void) {
+    this.#start = start;
   }
 
   start(self: DiscoveringNode): void {

@@ -69,7 +69,7 @@ export function parseEvent(line: string): WatchEvent {
  *
  * @throws {v.ValiError} if `slice` is not an EndpointSlice.
  */
-export function candidatesOf(slice: unknown, portName: string): Candidate[] {
+export function parseCandidates(slice: unknown, portName: string): Candidate[] {
   const { ports, endpoints } = v.parse(EndpointSlice, slice);
   const port = (ports.length === 1 ? ports[0] : ports.find(({ name }) => name === portName))?.port;
   if (typeof port !== "number") return [];

@@ -204,7 +204,7 @@ export class KubernetesDiscovery implements Discovery {
   #put(slice: Schemas.NamedSlice): void {
     const { name } = slice.metadata;
     try {
-      this.#slices.set(name, this.#schemas.candidatesOf(slice, this.#options.port));
+      this.#slices.set(name, this.#schemas.parseCandidates(slice, this.#options.port));
     } catch (error) {
       this.#slices.delete(name);
       this.#warnOnce("slice", { slice: name, err: error }, "ignoring a malformed EndpointSlice");

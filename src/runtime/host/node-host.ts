@@ -7,9 +7,9 @@ import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
 import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
 import { aloneAdmin } from "../../cluster/standalone.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
-import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/command-levels.ts";
-import { LABELS_MAX, type Members } from "../../model/members.ts";
-import type { ReplicatedLog } from "../../model/replicated-log.ts";
+import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/commands/command-levels.ts";
+import { LABELS_MAX, type Members } from "../../model/commands/members.ts";
+import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import { LogHost, type LogHostOptions } from "../../replica/log-host.ts";
 import {
@@ -193,9 +193,9 @@ export class NodeHost implements RaftHost {
     this.cluster?.membersChanged(members);
   }
 
-  leaderChanged(_told: LeaderNotice, tell: () => void): void {
+  leaderChanged(_told: LeaderNotice, deliver: () => void): void {
     // The cluster state is in this thread, so `admin.info()` is already current.
-    tell();
+    deliver();
   }
 
   publish(): void {

@@ -5,8 +5,8 @@
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { Catalog } from "../../cluster/cluster-group.ts";
 import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
-import type { Members } from "../../model/members.ts";
-import type { ReplicatedLog } from "../../model/replicated-log.ts";
+import type { Members } from "../../model/commands/members.ts";
+import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
@@ -68,7 +68,7 @@ export interface RaftHost {
   /** Called when the members have changed. */
   membersChanged(members: Members): void;
   /** Called when the log reports a leader. While `tell` emits the event, `admin.info()` returns the same leader and term. */
-  leaderChanged(told: LeaderNotice, tell: () => void): void;
+  leaderChanged(notice: LeaderNotice, deliver: () => void): void;
   /** Starts advertising this node's registered workflows to other nodes. */
   publish(): void;
   /** Called when the node is about to close. It starts no more work for other nodes. */

@@ -5,7 +5,7 @@ import type { ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { DiscoveryChoice } from "../../cluster/discovery/options.ts";
 import { outerAddresses } from "../../cluster/discovery/own-address.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { assertWellFormed } from "../../model/names.ts";
+import { assertWellFormed } from "../../model/base/names.ts";
 import {
   formatAddress,
   type HostPort,
@@ -111,19 +111,19 @@ export interface CheckedCluster {
  * Validates `listen` and `cluster`; returns null for a standalone node.
  * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
-export function checkCluster(given: {
+export function checkCluster(options: {
   readonly nodeId?: string | undefined;
   readonly listen?: NodeListenOptions | undefined;
   readonly cluster?: NodeClusterOptions | undefined;
 }): CheckedCluster | null {
-  if (given.listen === undefined) {
-    if (given.cluster === undefined) return null;
+  if (options.listen === undefined) {
+    if (options.cluster === undefined) return null;
     refuse("listen", "the address to listen on (required when cluster is set)", undefined);
   }
-  const { nodeId } = given;
+  const { nodeId } = options;
   if (nodeId === undefined) refuse("nodeId", "unique for each node of a cluster", nodeId);
   const known = ["host", "port", "advertise"];
-  const listen = optionsObject<NodeListenOptions>("listen", given.listen, { known });
+  const listen = optionsObject<NodeListenOptions>("listen", options.listen, { known });
   const host = listen.host ?? "127.0.0.1";
   if (typeof host !== "string" || !isHost(host)) {
     refuse("listen.host", "an ASCII host name or an IP address, without brackets or zone", host);
@@ -134,10 +134,10 @@ export function checkCluster(given: {
   }
   const { advertise } = listen;
   if (advertise !== undefined) checkAddress("listen.advertise", advertise);
-  const members = checkMembers(nodeId, given.cluster);
-  const tls = given.cluster?.tls;
+  const members = checkMembers(nodeId, options.cluster);
+  const tls = options.cluster?.tls;
   if (tls !== undefined) checkTlsOptions(tls);
-  const openWire = checkOpenWire(given.cluster);
+  const openWire = checkOpenWire(options.cluster);
   const own = members.initialNodes.find((node) => node.nodeId === nodeId)?.address;
   const isNamed = tls !== undefined && tls.serverName === undefined;
   const advertised = advertise ?? advertisedAddress({ host, port: Number(port) }, { own, isNamed });
@@ -145,13 +145,13 @@ export function checkCluster(given: {
   return {
     options: {
       ...members,
-      ...checkVoters(given.cluster),
+      ...checkVoters(options.cluster),
       listen: { host, port: Number(port) },
       advertise: advertised,
       ...(followsInterface ? { followsInterface } : {}),
     },
     tls,
-    compression: oneOf("cluster.compression", given.cluster?.compression, ["none", "gzip"]),
+    compression: oneOf("cluster.compression", options.cluster?.compression, ["none", "gzip"]),
     openWire,
   };
 }
@@ -198,10 +198,10 @@ function advertisedAddress(
     if (only !== undefined && others.length === 0 && listening.port > 0) {
       return formatAddress({ host: only, port: listening.port });
     }
-    const given = `because they cannot dial listen.host ${JSON.stringify(listening.host)}`;
+    const input = `because they cannot dial listen.host ${JSON.stringify(listening.host)}`;
     refuse(
       "listen.advertise",
-      `the host:port at which other nodes reach this one, ${given}`,
+      `the host:port at which other nodes reach this one, ${input}`,
       undefined,
     );
   }
@@ -216,7 +216,7 @@ function checkMembers(
   nodeId: string,
   cluster: NodeClusterOptions | undefined,
 ): Pick<ClusterOptions, "initialNodes" | "join" | "policy" | "bootstrapExpect"> {
-  const given = optionsObject<NodeClusterOptions>("cluster", cluster, {
+  const checked = optionsObject<NodeClusterOptions>("cluster", cluster, {
     known: [
       "name",
       "initialNodes",
@@ -231,26 +231,26 @@ function checkMembers(
       "transport",
     ],
   });
-  const { name, discovery, bootstrapExpect } = given;
+  const { name, discovery, bootstrapExpect } = checked;
   if (name !== undefined) assertWellFormed(name, "cluster.name");
-  if (given.join !== undefined && !Array.isArray(given.join)) {
-    refuse("cluster.join", "an array of addresses", given.join);
+  if (checked.join !== undefined && !Array.isArray(checked.join)) {
+    refuse("cluster.join", "an array of addresses", checked.join);
   }
   // Array.from turns holes into undefined; forEach would skip them.
-  const join = Array.from(given.join ?? []);
+  const join = Array.from(checked.join ?? []);
   join.forEach((address: unknown, at) => {
     checkAddress(`cluster.join[${at}]`, address);
   });
-  const policy = oneOf("cluster.policy", given.policy, ["open", "restricted", "strict"]);
+  const policy = oneOf("cluster.policy", checked.policy, ["open", "restricted", "strict"]);
   const hasDiscovery = discovery !== undefined;
-  const initialNodes = checkInitialNodes(nodeId, given.initialNodes, hasDiscovery);
-  checkBootstrapExpect(given);
+  const initialNodes = checkInitialNodes(nodeId, checked.initialNodes, hasDiscovery);
+  checkBootstrapExpect(checked);
   if (policy !== "open" && initialNodes.length === 0) {
     refuse("cluster.initialNodes", `the nodes that policy "${policy}" admits`, initialNodes);
   }
   // Setting the option means that the node should join. Treating an empty list as "not set" would bootstrap a second cluster.
-  if (given.join?.length === 0 && initialNodes.length === 0) {
-    refuse("cluster.join", "at least one address, or omitted", given.join);
+  if (checked.join?.length === 0 && initialNodes.length === 0) {
+    refuse("cluster.join", "at least one address, or omitted", checked.join);
   }
   // A node that listens but knows no others is a cluster of one, which others may join.
   const alone = join.length === 0 && initialNodes.length === 0 && !hasDiscovery;
@@ -260,8 +260,8 @@ function checkMembers(
 }
 
 /** `bootstrapExpect` requires discovery, and cannot be combined with `initialNodes` or `join`. */
-function checkBootstrapExpect(given: NodeClusterOptions): void {
-  const { bootstrapExpect: expected, discovery, initialNodes, join } = given;
+function checkBootstrapExpect(options: NodeClusterOptions): void {
+  const { bootstrapExpect: expected, discovery, initialNodes, join } = options;
   if (expected === undefined) return;
   if (!Number.isSafeInteger(expected) || expected < 1) {
     refuse("cluster.bootstrapExpect", "a whole number of at least 1", expected);
@@ -277,14 +277,14 @@ function checkBootstrapExpect(given: NodeClusterOptions): void {
 
 function checkInitialNodes(
   nodeId: string,
-  given: NodeClusterOptions["initialNodes"],
+  input: NodeClusterOptions["initialNodes"],
   hasDiscovery: boolean,
 ): ReadonlyArray<{ nodeId: string; address: string }> {
-  if (given === undefined) return [];
-  if (!Array.isArray(given) || given.length === 0) {
-    refuse("cluster.initialNodes", "at least one node", given);
+  if (input === undefined) return [];
+  if (!Array.isArray(input) || input.length === 0) {
+    refuse("cluster.initialNodes", "at least one node", input);
   }
-  const nodes = Array.from(given as ReadonlyArray<{ nodeId: string; address?: string }>);
+  const nodes = Array.from(input as ReadonlyArray<{ nodeId: string; address?: string }>);
   nodes.forEach((node, at) => {
     const field = `cluster.initialNodes[${at}]`;
     const { nodeId: id, address } = optionsObject<typeof node>(field, node, {

@@ -33,21 +33,21 @@ const KNOWN = ["keys", "keyFile", "refreshInterval"];
 const REFRESH_MIN_MS = 10;
 
 /** Returns null without encryption. @throws {InvalidArgumentError} */
-export function checkEncryption(given: EncryptionOptions | undefined): CheckedEncryption | null {
-  if (given === undefined) return null;
-  if (typeof given !== "object" || given === null || ArrayBuffer.isView(given)) {
-    refuse("encryption", "an options object", typeOf(given));
+export function checkEncryption(options: EncryptionOptions | undefined): CheckedEncryption | null {
+  if (options === undefined) return null;
+  if (typeof options !== "object" || options === null || ArrayBuffer.isView(options)) {
+    refuse("encryption", "an options object", typeOf(options));
   }
-  for (const [name, value] of Object.entries(given)) {
+  for (const [name, value] of Object.entries(options)) {
     if (value === undefined || KNOWN.includes(name)) continue;
     refuse(`encryption.${name}`, `absent: the options are ${KNOWN.join(", ")}`, typeOf(value));
   }
   const field = "encryption.refreshInterval";
-  const refreshIntervalMs = parseDuration(given.refreshInterval ?? "10m", field);
+  const refreshIntervalMs = parseDuration(options.refreshInterval ?? "10m", field);
   if (refreshIntervalMs < REFRESH_MIN_MS) {
     refuse(field, `at least ${REFRESH_MIN_MS} ms`, `${refreshIntervalMs} ms`);
   }
-  return { source: checkSource(given), refreshIntervalMs };
+  return { source: checkSource(options), refreshIntervalMs };
 }
 
 function checkSource({ keys, keyFile }: EncryptionOptions): CheckedEncryption["source"] {

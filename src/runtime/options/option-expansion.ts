@@ -10,7 +10,7 @@ import { join, resolve } from "node:path";
 import { describeValue } from "../../api/options.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { DataPaths } from "../../storage/base/data-dir.ts";
-import { newestContent, watermarkOf } from "../../storage/watermark-file.ts";
+import { newestContent, parseWatermarkFile } from "../../storage/watermark-file.ts";
 import { REPLACEMENT } from "../../util/file-text.ts";
 
 /** Environment variables. */
@@ -102,7 +102,7 @@ export function choosePath(
 export function storedNodeId(dataDir: string): string | null {
   try {
     const file = readFileSync(new DataPaths(dataDir).watermarkPath);
-    return watermarkOf(newestContent(new Uint8Array(file)))?.identity.nodeId ?? null;
+    return parseWatermarkFile(newestContent(new Uint8Array(file)))?.identity.nodeId ?? null;
   } catch {
     return null;
   }

@@ -3,7 +3,7 @@
  * Errors keep their type, in the same way as errors stored in the log.
  */
 import type { TransferListItem } from "node:worker_threads";
-import type { Failure } from "../../model/command.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 

@@ -8,7 +8,7 @@
  */
 import type { ClusterInfo, ClusterMember } from "../../api/cluster.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
-import type { Member, Members } from "../../model/members.ts";
+import type { Member, Members } from "../../model/commands/members.ts";
 import type { LeaderNotice } from "../host/raft-host.ts";
 import type { ClusterView, SeenMember } from "./records.ts";
 
@@ -45,11 +45,11 @@ export class ThreadCluster {
   }
 
   /** Stores the new leader, which may be none, and calls `tell` to emit the event. */
-  leaderChanged(told: LeaderNotice, tell: () => void): void {
-    this.#reported = told;
+  leaderChanged(notice: LeaderNotice, deliver: () => void): void {
+    this.#reported = notice;
     this.#isEmitting = true;
     try {
-      tell();
+      deliver();
     } finally {
       this.#isEmitting = false;
     }

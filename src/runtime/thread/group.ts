@@ -5,10 +5,10 @@
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
 import type { MemberResult } from "../../machine/effects.ts";
-import type { MemberChange } from "../../model/command.ts";
-import { type Members, NO_MEMBERS } from "../../model/members.ts";
-import type { Published } from "../../model/published.ts";
-import type { LogEvent } from "../../model/replicated-log.ts";
+import type { MemberChange } from "../../model/commands/command.ts";
+import { type Members, NO_MEMBERS } from "../../model/commands/members.ts";
+import type { Published } from "../../model/commands/published.ts";
+import type { LogEvent } from "../../model/state/replicated-log.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
 import type { StepEndpoint } from "../../workflow/leader/step-link.ts";
 import type { ThreadChannel } from "./channel.ts";

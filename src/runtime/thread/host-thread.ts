@@ -71,7 +71,7 @@ interface HostThreadOptions
 }
 
 /** Returns the URL of the thread's entry file. @throws {PackageIncompleteError} in a bundle without a usable `import.meta.url`. */
-function entryOf(): URL {
+function findEntryFile(): URL {
   try {
     return new URL("./entry.js", import.meta.url);
   } catch (cause) {
@@ -130,7 +130,7 @@ export class HostThread {
       rings: { toHost: toHost.buffer, toMain: toMain.buffer },
     };
     this.cells.alive();
-    const entry = entryOf();
+    const entry = findEntryFile();
     this.#worker = startWorker(entry, workerData);
     const handlers = { posts: this.#posts(), calls: this.#calls() };
     const port = new RingPort({
@@ -273,8 +273,6 @@ export function threadEnvironment(
   return kept.length === 0 ? others : { ...others, NODE_OPTIONS: kept.join(" ") };
 }
 
-// GroupMirror sends the Raft host's thread the parts of the main thread's state that cluster management needs.
-
 interface GroupMirrorOptions {
   readonly group: ClusterGroup;
   readonly catalog: Catalog;
@@ -284,7 +282,9 @@ interface GroupMirrorOptions {
 /** Polling interval for changes that have no event, in ms. */
 const CHECK_INTERVAL_MS = 50;
 
-/** Mirrors the state of one group. */
+/**
+ * GroupMirror sends the Raft host's thread the parts of the main thread's state that cluster management needs.
+ */
 export class GroupMirror {
   readonly #options: GroupMirrorOptions;
   #timer: NodeJS.Timeout | null = null;

@@ -1,12 +1,12 @@
 /**
- * ThreadLog is the log of a group whose Raft host runs in another thread. It implements model/replicated-log.ts in the main thread:
+ * ThreadLog is the log of a group whose Raft host runs in another thread. It implements model/state/replicated-log.ts in the main thread:
  * proposals, applied positions, saves and events pass between the threads, while the state is read here directly from the database that
  * the other thread writes.
  *
  * Invariants: events reach the sink in the order in which the host sent them; reads use the state generation that the sink was last
  * notified of; proposals count as in flight here until their outcome arrives.
  */
-import { COMMAND_OVERHEAD_BYTES } from "../../model/batch.ts";
+
 import type {
   AppliedPosition,
   DropReason,
@@ -16,8 +16,9 @@ import type {
   Proposal,
   ProposalSource,
   ReplicatedLog,
-} from "../../model/replicated-log.ts";
-import type { StateReader } from "../../model/state-reader.ts";
+} from "../../model/state/replicated-log.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
+import { COMMAND_OVERHEAD_BYTES } from "../../model/wire/batch.ts";
 import { EARLY_COMMANDS_MIN, earlyCommands } from "../../replica/flush-batches.ts";
 import { OUTSIDE_SHARE } from "../../replica/options.ts";
 import { statePrefix } from "../../storage/base/keys.ts";

@@ -1,5 +1,5 @@
 /** Logging from the Raft host's thread: lines are sent to the main thread, whose logger writes them. */
-import type { Failure } from "../../model/command.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { LogLine } from "./records.ts";

@@ -15,16 +15,16 @@ import type { DiscoveringNode } from "../../cluster/discovery/source.ts";
 import type { PreparedStart, WorkflowVersion } from "../../cluster/remote-definitions.ts";
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
 import type { MemberResult } from "../../machine/effects.ts";
-import type { Failure, MemberChange } from "../../model/command.ts";
-import type { Members } from "../../model/members.ts";
-import type { Published, PublishedWorkflow } from "../../model/published.ts";
+import type { Failure, MemberChange } from "../../model/commands/command.ts";
+import type { Members } from "../../model/commands/members.ts";
+import type { Published, PublishedWorkflow } from "../../model/commands/published.ts";
 import type {
   AppliedPosition,
   LogEvent,
   LogPosition,
   Proposal,
-} from "../../model/replicated-log.ts";
-import type { StateChanges } from "../../model/state-reader.ts";
+} from "../../model/state/replicated-log.ts";
+import type { StateChanges } from "../../model/state/state-reader.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";

@@ -12,7 +12,7 @@
  */
 
 import type { TransferListItem } from "node:worker_threads";
-import type { CommittedBatch, LogEvent } from "../../model/replicated-log.ts";
+import type { CommittedBatch, LogEvent } from "../../model/state/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 import type { PollWatch } from "../../util/busy-poll.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -136,12 +136,6 @@ function wordsOf(numbers: number, bytes: number): number {
   return HEADER_WORDS + numbers + Math.ceil(bytes / WORD_BYTES);
 }
 
-// RingPort is one end of the connection between two threads: a message port, plus rings for small, frequent messages. Senders and
-// receivers see a single port.
-//
-// Invariants: messages are delivered in the order sent, normally each in its own macrotask; a message that fits no ring goes through the
-// port; no record stays unread while this thread sleeps, even if a listener throws.
-
 /** A message encoded for a ring. */
 export interface RingForm {
   readonly kind: number;
@@ -175,7 +169,13 @@ interface RingPortOptions {
 /** A port message, with the number of records that were written before it. */
 type PortMessage = readonly [written: number, message: unknown];
 
-/** One end of the connection. */
+/**
+ * RingPort is one end of the connection between two threads: a message port, plus rings for small, frequent messages. Senders and
+ * receivers see a single port.
+ *
+ * Invariants: messages are delivered in the order sent, normally each in its own macrotask; a message that fits no ring goes through the
+ * port; no record stays unread while this thread sleeps, even if a listener throws.
+ */
 export class RingPort implements ChannelPort {
   /** Checks the ring while the thread busy-polls, so that the writer need not wake it. */
   readonly watch: PollWatch;

@@ -8,7 +8,7 @@
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { HostWatch } from "../../cluster/host-watch.ts";
 import { errorOf } from "../../model/failure.ts";
-import type { LogEvent, LogSink } from "../../model/replicated-log.ts";
+import type { LogEvent, LogSink } from "../../model/state/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { NodeHost } from "../host/node-host.ts";
@@ -241,8 +241,6 @@ export class ThreadServer implements LogSink {
   }
 }
 
-// ThreadMirror sends the host's view of the cluster to the main thread; see cluster.ts.
-
 interface ThreadMirrorOptions {
   readonly host: Pick<NodeHost, "admin" | "cluster" | "replica">;
   readonly group: Pick<ClusterGroup, "members">;
@@ -252,7 +250,9 @@ interface ThreadMirrorOptions {
 /** Polling interval for changes that have no event (configuration, connections, addresses), in ms. */
 const CHECK_INTERVAL_MS = 50;
 
-/** Mirrors the status of one cluster. */
+/**
+ * ThreadMirror sends the host's view of the cluster to the main thread; see cluster.ts.
+ */
 class ThreadMirror {
   readonly #options: ThreadMirrorOptions;
   #timer: NodeJS.Timeout | null = null;

@@ -12,8 +12,8 @@ import { ONLY_GROUP } from "../../cluster/form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "../../cluster/member-admin.ts";
 import { type RemoteDefinitions, remoteVersions } from "../../cluster/remote-definitions.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
+import type { Members } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { Members } from "../../model/members.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { DataDir } from "../../storage/base/data-dir.ts";
@@ -187,8 +187,8 @@ export class ThreadHost implements RaftHost {
     this.#mirror?.now();
   }
 
-  leaderChanged(told: LeaderNotice, tell: () => void): void {
-    this.#cluster.leaderChanged(told, tell);
+  leaderChanged(notice: LeaderNotice, deliver: () => void): void {
+    this.#cluster.leaderChanged(notice, deliver);
   }
 
   publish(): void {

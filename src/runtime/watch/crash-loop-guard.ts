@@ -13,7 +13,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunGuard, WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
@@ -98,8 +98,8 @@ export class NodeGuard implements RunGuard {
     this.#records.clearSuspicion(run);
   }
 
-  isAccused(run: RunName): boolean {
-    return this.#records.isAccused(run);
+  isBlamed(run: RunName): boolean {
+    return this.#records.isBlamed(run);
   }
 
   hydrating(run: RunName | null): void {
@@ -123,12 +123,6 @@ export class NodeGuard implements RunGuard {
     }
   }
 }
-
-// BootRecords is what a node knows about its earlier process instances, in two files next to the database. `LIFE` exists while the node
-// runs, and therefore also after an unclean shutdown. `SUSPECTS` lists the runs that must not execute until they are retried.
-//
-// The files must survive the process, but not the machine, because a run only takes down the process. Losing them costs one more hang, so
-// an I/O error (disk full, no file handle, no permission) never stops the node: it is reported, and the node continues with what it knows.
 
 /** Why a run is suspect. */
 type Suspicion = "stuckTurn" | "uncleanEnd";
@@ -154,7 +148,13 @@ const UNCLEAN_WITHIN_MS = 60_000;
 /** The file is overwritten in place with a fixed length, which fits escaped ids of 256 bytes. */
 const BOOT_RECORD_BYTES = 2048;
 
-/** The `LIFE` and `SUSPECTS` files of one node. */
+/**
+ * BootRecords is what a node knows about its earlier process instances, in two files next to the database. `LIFE` exists while the node
+ * runs, and therefore also after an unclean shutdown. `SUSPECTS` lists the runs that must not execute until they are retried.
+ *
+ * The files must survive the process, but not the machine, because a run only takes down the process. Losing them costs one more hang, so
+ * an I/O error (disk full, no file handle, no permission) never stops the node: it is reported, and the node continues with what it knows.
+ */
 export class BootRecords {
   /** True if the node has shut down uncleanly twice within a minute. */
   readonly isRecovering: boolean;
@@ -211,7 +211,7 @@ export class BootRecords {
   }
 
   /** Returns true if the last unclean shutdown happened while this run was being hydrated. */
-  isAccused(run: RunName): boolean {
+  isBlamed(run: RunName): boolean {
     return isSame(run, this.#record.accused);
   }
 

@@ -7,7 +7,7 @@
  */
 import { clearInterval, setInterval } from "node:timers";
 import { Worker } from "node:worker_threads";
-import { NAME_BYTES_MAX } from "../../model/limits.ts";
+import { NAME_BYTES_MAX } from "../../model/base/limits.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { standardError } from "../options/logging.ts";

@@ -206,16 +206,6 @@ async function makeDirectory(path: string): Promise<void> {
   }
 }
 
-// ProcessLock ensures that only one process uses a directory. LevelDB has its own lock, but loses it silently when the owner closes *any*
-// descriptor of the file LOCK (POSIX record locks). Reading LOCK, copying the directory or a failed second open is enough.
-//
-// The lock is a listening socket whose name is derived from the device and inode of the directory. The kernel gives a name to only one
-// socket, and releases it when the process exits. No file is involved on Linux (abstract sockets) and Windows (named pipes). On other
-// systems the socket is a file in the temporary directory, which is removed if no process listens on it.
-//
-// Caveats: processes in different network namespaces (containers) that share a volume do not see each other's abstract sockets, so only
-// LevelDB's lock protects the directory. The same is true of machines that share a network file system.
-
 /** Timeout for the lock holder to send its process id, in ms. */
 const RESPONSE_TIMEOUT_MS = 200;
 
@@ -231,7 +221,17 @@ export async function lockAddress(
   return join(tmpdir(), `${name}.sock`);
 }
 
-/** A lock that this process holds. */
+/**
+ * ProcessLock ensures that only one process uses a directory. LevelDB has its own lock, but loses it silently when the owner closes *any*
+ * descriptor of the file LOCK (POSIX record locks). Reading LOCK, copying the directory or a failed second open is enough.
+ *
+ * The lock is a listening socket whose name is derived from the device and inode of the directory. The kernel gives a name to only one
+ * socket, and releases it when the process exits. No file is involved on Linux (abstract sockets) and Windows (named pipes). On other
+ * systems the socket is a file in the temporary directory, which is removed if no process listens on it.
+ *
+ * Caveats: processes in different network namespaces (containers) that share a volume do not see each other's abstract sockets, so only
+ * LevelDB's lock protects the directory. The same is true of machines that share a network file system.
+ */
 export class ProcessLock {
   readonly #server: Server;
   readonly #callers: ReadonlySet<Socket>;

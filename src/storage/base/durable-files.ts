@@ -24,7 +24,7 @@ export async function syncDirectory(path: string): Promise<void> {
 }
 
 /** Returns the contents of a file; undefined when it does not exist. */
-export async function bytesOf(path: string): Promise<Uint8Array | undefined> {
+export async function readIfExists(path: string): Promise<Uint8Array | undefined> {
   try {
     return new Uint8Array(await readFile(path));
   } catch (error) {

@@ -11,7 +11,7 @@
  * g/<group>/state/<generation>/<key>    the state; the state machine chooses <key>
  * ```
  */
-import type { KeyRange } from "../../model/state-reader.ts";
+import type { KeyRange } from "../../model/state/state-reader.ts";
 import { invariant } from "../../util/assert.ts";
 
 /** The row with the node's identity and its groups. */

@@ -1,5 +1,5 @@
 /** The writes that a group submits to storage: a flush goes to the journal, a save to the database. */
-import type { StateChanges } from "../../model/state-reader.ts";
+import type { StateChanges } from "../../model/state/state-reader.ts";
 import type { ConfState, Entry, HardState } from "../../raft/types.ts";
 
 /** State that is written to the database. */
@@ -41,7 +41,7 @@ export interface GroupFlush {
    * Index through which entries have been applied and their effects reported to listeners.
    * @defaultValue no change
    */
-  readonly toldIndex?: number | undefined;
+  readonly notifiedIndex?: number | undefined;
   /** A switch to a snapshot, done before the entries are written. @defaultValue none */
   readonly installed?: SnapshotSwitch | undefined;
 }

@@ -57,7 +57,7 @@ export async function loadGroup(source: GroupSource): Promise<LoadedGroup> {
 export function emptyLog({ appliedIndex, appliedTerm }: GroupRecord): LoadedLog {
   return {
     hardState: { term: appliedTerm, vote: 0, commit: appliedIndex },
-    toldIndex: appliedIndex,
+    notifiedIndex: appliedIndex,
     index: new LogIndex({ index: appliedIndex, term: appliedTerm }),
     positions: new EntryPositions(appliedIndex),
   };
@@ -90,8 +90,11 @@ function matchedLog(
     index.term(appliedIndex) === appliedTerm;
   if (isKnown) {
     const commit = Math.max(hardState.commit, appliedIndex);
-    const toldIndex = Math.min(commit, Math.max(log.toldIndex, appliedIndex));
-    return { log: { ...log, hardState: { ...hardState, commit }, toldIndex }, isJournaled: true };
+    const notifiedIndex = Math.min(commit, Math.max(log.notifiedIndex, appliedIndex));
+    return {
+      log: { ...log, hardState: { ...hardState, commit }, notifiedIndex },
+      isJournaled: true,
+    };
   }
   if (!isInstalled || appliedIndex < index.trimmedIndex) return { log, isJournaled: true };
   const empty = emptyLog(record);

@@ -6,7 +6,7 @@
  * the owner of a tail only adds rows, so the removed row belonged to an earlier owner of the prefix.
  */
 import type { MalformedBytesError } from "../../errors/index.ts";
-import type { RowTail } from "../../model/row-tail.ts";
+import type { RowTail } from "../../model/state/row-tail.ts";
 import type {
   AppliedChanges,
   KeyRange,
@@ -14,7 +14,7 @@ import type {
   StateChanges,
   StateReader,
   StateRow,
-} from "../../model/state-reader.ts";
+} from "../../model/state/state-reader.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
@@ -224,7 +224,7 @@ async function* merge(scan: {
 }): AsyncGenerator<readonly StateRow[]> {
   const { rows, limit, reverse } = scan;
   let position = 0;
-  let given = 0;
+  let emitted = 0;
   for await (const diskPage of scan.disk) {
     const page: StateRow[] = [];
     for (const diskRow of diskPage) {
@@ -239,15 +239,15 @@ async function* merge(scan: {
       // If the keys are equal, skip the disk row. The change is emitted later, unless it is a removal.
       if (position === rows.length || order !== 0) page.push(diskRow);
     }
-    if (given + page.length >= limit) {
-      if (limit > given) yield page.slice(0, limit - given);
+    if (emitted + page.length >= limit) {
+      if (limit > emitted) yield page.slice(0, limit - emitted);
       return;
     }
-    given += page.length;
+    emitted += page.length;
     if (page.length > 0) yield page;
   }
   const rest: StateRow[] = [];
-  for (; position < rows.length && given + rest.length < limit; position += 1) {
+  for (; position < rows.length && emitted + rest.length < limit; position += 1) {
     const row = rows[position] as OverlayRow;
     if (row.value !== null) rest.push({ key: row.key, value: row.value });
   }

@@ -13,8 +13,8 @@ import {
   StorageCorruptedError,
 } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import type { StateReader, StateRow } from "../../model/state-reader.ts";
-import { bytes, decodeWith, text, uint64 } from "../../model/wire.ts";
+import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
+import { bytes, decodeWith, text, uint64 } from "../../model/wire/wire.ts";
 import type { ConfState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import { seal, unseal } from "../base/checksum.ts";

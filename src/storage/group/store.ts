@@ -10,7 +10,7 @@
  * applied again.
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
-import type { StateReader } from "../../model/state-reader.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
 import { ENTRY_OVERHEAD_BYTES, entryBytes } from "../../raft/entry-size.ts";
 import type {
   Compacted,
@@ -88,7 +88,7 @@ export class GroupStore implements LogStorage {
   readonly #diskState: PrefixReader;
   #record: GroupRecord;
   #hardState: HardState;
-  #toldIndex: number;
+  #notifiedIndex: number;
   #heldIndex: number | null = null;
 
   constructor(parts: GroupStoreParts) {
@@ -101,7 +101,7 @@ export class GroupStore implements LogStorage {
     this.#index = parts.log.index;
     this.#positions = parts.log.positions;
     this.#hardState = parts.log.hardState;
-    this.#toldIndex = parts.log.toldIndex;
+    this.#notifiedIndex = parts.log.notifiedIndex;
     this.#readEntry = parts.readEntry;
     this.#cipher = parts.cipher;
     this.#record = parts.record;
@@ -142,12 +142,17 @@ export class GroupStore implements LogStorage {
   get logState(): GroupLogState {
     const { lastIndex: index, lastTerm: term } = this.#index;
     const { group } = this;
-    return { group, hardState: this.#hardState, toldIndex: this.#toldIndex, last: { index, term } };
+    return {
+      group,
+      hardState: this.#hardState,
+      notifiedIndex: this.#notifiedIndex,
+      last: { index, term },
+    };
   }
 
   /** Index through which entries have been applied and their effects reported to listeners, by this process or an earlier one. */
-  get toldIndex(): number {
-    return this.#toldIndex;
+  get notifiedIndex(): number {
+    return this.#notifiedIndex;
   }
 
   /** Index of the entry before the first retained one. */
@@ -240,23 +245,27 @@ export class GroupStore implements LogStorage {
     const hardState = part.hardState ?? this.#hardState;
     checkFlush(part, { logState: this.logState, hardState, index: this.#index });
     const origin = installed ? { index: installed.index, term: installed.term } : null;
-    const toldIndex = Math.max(this.#toldIndex, part.toldIndex ?? 0, origin?.index ?? 0);
-    return { group, hardState, toldIndex, origin, entries };
+    const notifiedIndex = Math.max(
+      this.#notifiedIndex,
+      part.notifiedIndex ?? 0,
+      origin?.index ?? 0,
+    );
+    return { group, hardState, notifiedIndex, origin, entries };
   }
 
   /** The journal part that starts this group's log, for a journal that has no record of it. Used by NodeStore. */
   get originPart(): JournalPart {
-    const { group, hardState, toldIndex, last } = this.logState;
-    return { group, hardState, toldIndex, origin: last, entries: [] };
+    const { group, hardState, notifiedIndex, last } = this.logState;
+    return { group, hardState, notifiedIndex, origin: last, entries: [] };
   }
 
   /** Makes a durable flush visible. Called by NodeStore. */
   completeFlush(part: JournalPart, positions: readonly EntryPosition[]): void {
-    const { hardState, toldIndex, origin, entries } = part;
+    const { hardState, notifiedIndex, origin, entries } = part;
     this.#hardState = hardState;
-    this.#toldIndex = toldIndex;
+    this.#notifiedIndex = notifiedIndex;
     // Applied entries would reach the old generation. For a lagging follower they are read from the journal.
-    this.#cache.trimThrough(toldIndex);
+    this.#cache.trimThrough(notifiedIndex);
     if (origin !== null) {
       this.#index = new LogIndex(origin);
       this.#positions = new EntryPositions(origin.index);

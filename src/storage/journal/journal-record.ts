@@ -16,7 +16,7 @@
 import { crc32 } from "node:zlib";
 import { MalformedBytesError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import { decodeWith, uint32, uint64 } from "../../model/wire.ts";
+import { decodeWith, uint32, uint64 } from "../../model/wire/wire.ts";
 import { ENTRY_TYPES, type Entry, type HardState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import { ENCRYPTED_MASK } from "../base/checksum.ts";
@@ -33,7 +33,7 @@ export interface JournalPart {
   readonly group: number;
   readonly hardState: HardState;
   /** Index through which entries have been applied and their effects reported to listeners. */
-  readonly toldIndex: number;
+  readonly notifiedIndex: number;
   /** The log restarts after this entry; null if it continues. */
   readonly origin: LogPosition | null;
   /** New entries. They replace the log from the index of the first one onwards. */
@@ -44,7 +44,7 @@ export interface JournalPart {
 export interface GroupLogState {
   readonly group: number;
   readonly hardState: HardState;
-  readonly toldIndex: number;
+  readonly notifiedIndex: number;
   /** The last entry of the log. */
   readonly last: LogPosition;
 }
@@ -281,11 +281,11 @@ function partRecord(
   checksums: number[],
   mask: number,
 ): raftwork.IJournalGroupRecord {
-  const { group, hardState, toldIndex, origin, entries } = part;
+  const { group, hardState, notifiedIndex, origin, entries } = part;
   return {
     group,
     ...hardState,
-    toldIndex,
+    toldIndex: notifiedIndex,
     ...originFields(origin),
     firstIndex: entries[0]?.index ?? 0,
     entries: entries.map((entry) => {
@@ -299,8 +299,8 @@ function partRecord(
 }
 
 function logStateRecord(logState: GroupLogState): raftwork.IJournalGroupRecord {
-  const { group, hardState, toldIndex, last } = logState;
-  return { group, ...hardState, toldIndex, ...originFields(last) };
+  const { group, hardState, notifiedIndex, last } = logState;
+  return { group, ...hardState, toldIndex: notifiedIndex, ...originFields(last) };
 }
 
 function originFields(origin: LogPosition | null): raftwork.IJournalGroupRecord {
@@ -311,7 +311,7 @@ function originFields(origin: LogPosition | null): raftwork.IJournalGroupRecord 
 function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBase | null {
   if (record === null || record === undefined) return null;
   const groups = (record.groups ?? []).map((part): GroupLogState => {
-    const { group, hardState, toldIndex, origin } = foundPart(part, { file: 0, at: 0 });
+    const { group, hardState, notifiedIndex, origin } = foundPart(part, { file: 0, at: 0 });
     if (origin === null) {
       throw new MalformedBytesError({
         field: "journal.base",
@@ -319,7 +319,7 @@ function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBas
         found: "none",
       });
     }
-    return { group, hardState, toldIndex, last: origin };
+    return { group, hardState, notifiedIndex, last: origin };
   });
   return { identity: decodeIdentity(record.identity), groups };
 }
@@ -338,7 +338,7 @@ function foundPart(
       vote: uint64(record.vote, "journal.vote"),
       commit: uint64(record.commit, "journal.commit"),
     },
-    toldIndex: uint64(record.toldIndex, "journal.toldIndex"),
+    notifiedIndex: uint64(record.toldIndex, "journal.toldIndex"),
     origin:
       record.hasOrigin === true
         ? {

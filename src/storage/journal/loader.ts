@@ -26,7 +26,7 @@ import type { NodeIdentity } from "./records.ts";
 export interface LoadedLog {
   hardState: HardState;
   /** Index through which entries had been applied and their effects reported to listeners. */
-  toldIndex: number;
+  notifiedIndex: number;
   index: LogIndex;
   positions: EntryPositions;
 }
@@ -142,8 +142,8 @@ class JournalReader {
     for (const standing of base.groups) this.#checkBase(file, standing);
   }
 
-  #initGroup({ group, hardState, toldIndex, last }: GroupLogState): void {
-    this.#groups.set(group, { hardState, toldIndex, ...emptyLog(last) });
+  #initGroup({ group, hardState, notifiedIndex, last }: GroupLogState): void {
+    this.#groups.set(group, { hardState, notifiedIndex, ...emptyLog(last) });
   }
 
   /** Checks a group's base against the end of the previous file. A group that is missing there was added without a log. */
@@ -184,10 +184,10 @@ class JournalReader {
   }
 
   #readPart(file: number, part: FoundPart): void {
-    const { group, hardState, toldIndex, origin, entries } = part;
+    const { group, hardState, notifiedIndex, origin, entries } = part;
     const known = this.#groups.get(group);
     const log: LoadedLog | undefined =
-      origin === null ? known : { hardState, toldIndex, ...emptyLog(origin) };
+      origin === null ? known : { hardState, notifiedIndex, ...emptyLog(origin) };
     if (log === undefined) {
       throw new JournalDamage(
         `flush ${this.#number} writes group ${group}, whose log has no start`,
@@ -202,7 +202,7 @@ class JournalReader {
     }
     const committed = origin?.index ?? before.commit;
     log.hardState = hardState;
-    log.toldIndex = toldIndex;
+    log.notifiedIndex = notifiedIndex;
     this.#groups.set(group, log);
     if (entries.length === 0) return;
     checkEntries(part, { log, committed });

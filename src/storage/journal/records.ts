@@ -6,7 +6,7 @@
  */
 import { MalformedBytesError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import { bytes, decodeWith, text, uint32, uint64 } from "../../model/wire.ts";
+import { bytes, decodeWith, text, uint32, uint64 } from "../../model/wire/wire.ts";
 import type { ConfState } from "../../raft/types.ts";
 
 /** Version of keys and records that this version writes and reads. */

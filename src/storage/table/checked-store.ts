@@ -4,7 +4,12 @@
  * Invariant: corrupted bytes never reach the caller.
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
-import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/state-reader.ts";
+import type {
+  KeyRange,
+  ScanOptions,
+  StateChanges,
+  StateRow,
+} from "../../model/state/state-reader.ts";
 import { sealTransient, unseal } from "../base/checksum.ts";
 import type { KeyValueSnapshot, KeyValueStore } from "./key-value-store.ts";
 

@@ -5,7 +5,12 @@
  * Invariants of the store: a write is atomic, and durable when its promise resolves. Writes are made one at a time and in order, and each
  * is synced. Keys are ordered by their UTF-8 bytes. Returned values are private copies, or views that never change.
  */
-import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/state-reader.ts";
+import type {
+  KeyRange,
+  ScanOptions,
+  StateChanges,
+  StateRow,
+} from "../../model/state/state-reader.ts";
 
 /** One atomic batch: `values[i]` is written under `keys[i]`; null removes the key. */
 export interface WriteBatch extends StateChanges {

@@ -324,7 +324,7 @@ export async function visitTableRows(
     const footer = await readAt(file, size - FOOTER_BYTES, FOOTER_BYTES);
     if (!isFooter(footer)) return false;
     for (const handle of handlesOf(await readBlock(file, readFooter(footer).index, size))) {
-      const reader = entriesOf(await readBlock(file, handle, size));
+      const reader = readEntries(await readBlock(file, handle, size));
       for (let key = Buffer.alloc(0); !reader.isAtEnd; ) {
         const [shared, added, valueBytes] = [reader.varint(), reader.varint(), reader.varint()];
         key = Buffer.concat([key.subarray(0, shared), reader.take(added)]);
@@ -413,7 +413,7 @@ function readHandle(reader: ByteReader): BlockHandle {
 }
 
 /** Returns a reader for the entries of a block, without the restart points after them. */
-function entriesOf(block: Uint8Array): ByteReader {
+function readEntries(block: Uint8Array): ByteReader {
   const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
   if (block.length < 4) throw new LevelDamage("an index is too short");
   const restarts = view.getUint32(block.length - 4, true);
@@ -424,7 +424,7 @@ function entriesOf(block: Uint8Array): ByteReader {
 
 /** Returns the block handles in an index block, which are its values. The prefix-compressed keys are skipped. */
 function handlesOf(block: Uint8Array): BlockHandle[] {
-  const reader = entriesOf(block);
+  const reader = readEntries(block);
   const handles: BlockHandle[] = [];
   while (!reader.isAtEnd) {
     reader.varint();

@@ -15,7 +15,7 @@ import {
   RuntimeClosedError,
   StorageFailedError,
 } from "../../errors/index.ts";
-import type { KeyRange, ScanOptions, StateRow } from "../../model/state-reader.ts";
+import type { KeyRange, ScanOptions, StateRow } from "../../model/state/state-reader.ts";
 import { invariant } from "../../util/assert.ts";
 import { access, link, mkdir, rm, symlink } from "../../util/files.ts";
 import type { KeyValueSnapshot, KeyValueStore, TableFiles, WriteBatch } from "./key-value-store.ts";

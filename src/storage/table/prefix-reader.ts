@@ -1,6 +1,11 @@
 /** Exposes the rows under one key prefix of a store as a StateReader. The prefix is stripped from the returned keys. */
 import { type MalformedBytesError, StorageCorruptedError } from "../../errors/index.ts";
-import type { KeyRange, ScanOptions, StateReader, StateRow } from "../../model/state-reader.ts";
+import type {
+  KeyRange,
+  ScanOptions,
+  StateReader,
+  StateRow,
+} from "../../model/state/state-reader.ts";
 import type { KeyValueSnapshot } from "./key-value-store.ts";
 
 /** The part of a store that rows are read from. */

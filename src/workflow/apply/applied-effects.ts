@@ -3,14 +3,14 @@
  * to all of them. It also notifies the listener.
  */
 import type { ActiveRun, Effect, RunEndedEffect } from "../../machine/effects.ts";
-import type { Command, ForkOrigin } from "../../model/command.ts";
+import { parseOperationKey } from "../../model/base/operation-key.ts";
+import type { Command, ForkOrigin } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { parseOperationKey } from "../../model/operation-key.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { CachedRuns, RunSlots } from "../cache/cached-runs.ts";
 import type { EngineListener, StepFailed } from "../cache/engine-options.ts";
-import { isParked } from "../cache/eviction.ts";
+import { isRecordedAsSuspended } from "../cache/eviction.ts";
 import { RunProgress } from "../execution/run-progress.ts";
 import type { Dispatcher } from "../leader/dispatcher.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
@@ -104,7 +104,7 @@ export class AppliedEffects {
   }
 
   #started(run: ActiveRun, event: RunEvent): void {
-    if (isParked(run)) {
+    if (isRecordedAsSuspended(run)) {
       // It waits in a queue and need not be in memory.
       this.#listener.runStarted(run);
       return;
@@ -135,7 +135,7 @@ export class AppliedEffects {
       this.#assigned?.attemptEnded(run, command.key, command.attempt);
     }
     // Do not hydrate a suspended run that is paused, or that a later command of the same batch has ended.
-    const slot = isParked(run) ? this.#slots.get(run) : this.#slots.wake(run);
+    const slot = isRecordedAsSuspended(run) ? this.#slots.get(run) : this.#slots.wake(run);
     if (slot !== undefined) {
       if (isOutcome(command)) this.#dispatcher.settled(slot, command.key);
       this.#cachedRuns.append(slot, event);

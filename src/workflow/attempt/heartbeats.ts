@@ -7,22 +7,22 @@ import type { Operation } from "../execution/operation.ts";
 /** A heartbeat is written within this time, in ms. */
 const WRITE_INTERVAL_MS = 5000;
 
-interface HeartbeatsHost {
+interface HeartbeatsOwner {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
 }
 
 /** The heartbeats of one step. */
 export class Heartbeats {
-  readonly #host: HeartbeatsHost;
+  readonly #owner: HeartbeatsOwner;
   readonly #write: (details: Uint8Array) => void;
   #last: Uint8Array | null = null;
   #writtenAt = -Infinity;
   #isUnwritten = false;
   #timer: TimerHandle | null = null;
 
-  constructor(host: HeartbeatsHost, write: (details: Uint8Array) => void) {
-    this.#host = host;
+  constructor(owner: HeartbeatsOwner, write: (details: Uint8Array) => void) {
+    this.#owner = owner;
     this.#write = write;
   }
 
@@ -36,7 +36,7 @@ export class Heartbeats {
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored.
    */
   record(details: unknown, { name, work }: Operation): void {
-    const { scheduler, payloadBytesMax: limitBytes } = this.#host;
+    const { scheduler, payloadBytesMax: limitBytes } = this.#owner;
     const field = `the heartbeat of step ${JSON.stringify(name)}`;
     this.keep(ownCopy(encodePayload(details, { field, limitBytes })));
     const timeoutMs = work.type === "step" ? work.settings.heartbeatTimeoutMs : null;
@@ -46,7 +46,7 @@ export class Heartbeats {
 
   /** Writes the latest heartbeat in a few seconds. */
   writeLater(): void {
-    this.#timer ??= this.#host.scheduler.setTimeout(this.flush, WRITE_INTERVAL_MS);
+    this.#timer ??= this.#owner.scheduler.setTimeout(this.flush, WRITE_INTERVAL_MS);
   }
 
   /** Records a payload that is not in the log. */
@@ -59,7 +59,7 @@ export class Heartbeats {
   readonly flush = (): void => {
     const details = this.takeUnwritten();
     if (details === null) return;
-    this.#writtenAt = this.#host.scheduler.now();
+    this.#writtenAt = this.#owner.scheduler.now();
     this.#write(details);
   };
 
@@ -73,7 +73,7 @@ export class Heartbeats {
 
   /** Called when the attempt no longer runs here. */
   stop(): void {
-    if (this.#timer !== null) this.#host.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#owner.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 }

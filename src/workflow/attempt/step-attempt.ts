@@ -9,7 +9,7 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
-import { SPREADABLE, StepRun, type StepRunHost, type StepRunOptions } from "./step-run.ts";
+import { SPREADABLE, StepRun, type StepRunOptions, type StepRunOwner } from "./step-run.ts";
 import type { StepStreams } from "./step-streams.ts";
 
 /** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
@@ -26,11 +26,11 @@ interface StepAttemptOptions extends StepRunOptions {
   /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
   /** The part of the run's slot that an attempt uses. */
   readonly slot: StepRunOptions["slot"] & { closures: number; readonly trace: string | undefined };
-  host: AttemptHost;
+  owner: AttemptOwner;
 }
 
 /** The task or worker that runs an attempt and gets its result. */
-export interface AttemptHost extends StepRunHost {
+export interface AttemptOwner extends StepRunOwner {
   attemptEnded(attempt: StepAttempt, end: AttemptEnd): void;
 }
 
@@ -67,10 +67,10 @@ export class StepAttempt {
   }
 
   get progress(): AttemptProgress {
-    const { scheduler, host } = this.#options;
+    const { scheduler, owner } = this.#options;
     const at = heartbeatTimes.get(this);
     if (at === undefined) return { tookMs: this.tookMs, heartbeat: null };
-    const heartbeat = { ageMs: Math.floor(scheduler.now() - at), details: host.heartbeatBefore() };
+    const heartbeat = { ageMs: Math.floor(scheduler.now() - at), details: owner.heartbeatBefore() };
     return { tookMs: this.tookMs, heartbeat };
   }
 
@@ -117,8 +117,8 @@ export class StepAttempt {
   }
 
   /** Transfers the attempt to another host, which is notified when it ends. */
-  transferTo(host: AttemptHost): void {
-    this.#options.host = host;
+  transferTo(owner: AttemptOwner): void {
+    this.#options.owner = owner;
   }
 
   /** Records a heartbeat. */
@@ -177,7 +177,7 @@ export class StepAttempt {
     if (this.#hasEnded) return;
     this.#markEnded();
     this.#span?.end(end);
-    this.#options.host.attemptEnded(this, end);
+    this.#options.owner.attemptEnded(this, end);
   }
 
   #markEnded(): void {
@@ -205,8 +205,6 @@ export function totalTimeout(
 
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const promiseThen: Promise<unknown>["then"] = Promise.prototype.then;
-
-// ---- timeouts of an attempt
 
 /** The timeout that expired. */
 export type ClockBound = "timeout" | "total" | "heartbeat";

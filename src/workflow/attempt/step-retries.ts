@@ -1,10 +1,10 @@
 /** Decides what follows an attempt of a step that failed or was interrupted: a retry, a pause of the run, or the failure of the step. */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
-import type { Failure } from "../../model/command.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { isInstance } from "../../model/failure.ts";
 import { type RetryDecision, retryDecision } from "../../model/retry-policy.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
@@ -92,8 +92,6 @@ export class StepRetries {
     return { ...(isTooLate ? TOO_LATE : decision), isUncounted };
   }
 }
-
-// ---- attempts whose outcome is unknown
 
 /** A step fails after this many consecutive attempts were interrupted by the loss of their node. */
 export const MAXIMUM_INTERRUPTIONS = 10;

@@ -9,16 +9,16 @@ import type { InnerClient } from "../../api/start-request.ts";
 import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { orderedNumber } from "../../model/key-parts.ts";
+import { orderedNumber } from "../../model/state/key-parts.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { RunMetadata } from "../execution/function-call.ts";
+import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
 /** The task or worker that runs an attempt. */
-export interface StepRunHost {
+export interface StepRunOwner {
   /** @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored. */
   beat(attempt: StepRun, details: unknown): void;
   /** Returns the details of the latest heartbeat as a payload, or null. */
@@ -54,7 +54,7 @@ export interface StepRunOptions {
   readonly term: number;
   readonly node: StepNode;
   /** The attempt's current host. It changes when the attempt becomes long-running. */
-  host: StepRunHost;
+  owner: StepRunOwner;
 }
 
 /**
@@ -169,7 +169,7 @@ export class StepRun implements StepContext {
     this.#parts.heartbeat ??= (details) => {
       // Read the previous heartbeat before this attempt overwrites it.
       this.#heartbeatBefore();
-      this.#options.host.beat(this, details);
+      this.#options.owner.beat(this, details);
     };
     return this.#parts.heartbeat;
   }
@@ -203,7 +203,7 @@ export class StepRun implements StepContext {
   }
 
   #heartbeatBefore(): Uint8Array | null {
-    this.#parts.lastHeartbeat ??= { payload: this.#options.host.heartbeatBefore() };
+    this.#parts.lastHeartbeat ??= { payload: this.#options.owner.heartbeatBefore() };
     return this.#parts.lastHeartbeat.payload;
   }
 

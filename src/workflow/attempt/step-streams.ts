@@ -7,9 +7,9 @@
 import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError, StreamLimitError } from "../../errors/index.ts";
 import type { StreamedResult } from "../../machine/streams.ts";
-import type { RunRef, StreamChunks, StreamWrite } from "../../model/command.ts";
-import { STREAM_BYTES_MAX } from "../../model/limits.ts";
-import { assertWellFormed } from "../../model/names.ts";
+import { STREAM_BYTES_MAX } from "../../model/base/limits.ts";
+import { assertWellFormed } from "../../model/base/names.ts";
+import type { RunRef, StreamChunks, StreamWrite } from "../../model/commands/command.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";

@@ -6,18 +6,23 @@
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { encodeCommand } from "../../model/command.ts";
+import { encodeCommand } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodeRunEvents } from "../../model/run-record.ts";
-import { historyKey, historyOf, parseHistoryKey, type RunName } from "../../model/state-keys.ts";
-import type { KeyRange, StateReader } from "../../model/state-reader.ts";
-import { readRow, readValue } from "../../model/state-rows.ts";
+import {
+  historyKey,
+  historyOf,
+  parseHistoryKey,
+  type RunName,
+} from "../../model/state/state-keys.ts";
+import type { KeyRange, StateReader } from "../../model/state/state-reader.ts";
+import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
-import { type ExecutorHost, RunExecutor } from "../execution/executor.ts";
+import { type ExecutorOwner, RunExecutor } from "../execution/executor.ts";
 import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
 import { RunProgress } from "../execution/run-progress.ts";
@@ -25,10 +30,10 @@ import type { ActiveRunSource, Dispatcher } from "../leader/dispatcher.ts";
 import { NO_OWNER } from "../leader/proposals.ts";
 import { RunSlot } from "../leader/run-slot.ts";
 import type { EngineOptions } from "./engine-options.ts";
-import { Eviction, isAnchored, isParked } from "./eviction.ts";
+import { Eviction, isAnchored, isRecordedAsSuspended } from "./eviction.ts";
 
 interface CachedRunsOptions extends EngineOptions {
-  readonly host: ExecutorHost;
+  readonly owner: ExecutorOwner;
   readonly dispatcher: Dispatcher;
   /** False once the run has ended. */
   readonly isActive: (slot: RunSlot) => boolean;
@@ -165,7 +170,7 @@ export class CachedRuns {
     return new CrashLoopRecovery({
       scheduler,
       isActive,
-      isAccused: (run) => guard.isAccused(run),
+      isBlamed: (run) => guard.isBlamed(run),
       hydrating: (run) => {
         if (!this.#stopped) guard.hydrating(run);
       },
@@ -267,9 +272,9 @@ export class CachedRuns {
   }
 
   #executor(slot: RunSlot, { fn, steps }: RegisteredWorkflow): RunExecutor {
-    const { host } = this.#options;
+    const { owner } = this.#options;
     const { run, runId, progress } = slot;
-    const executor = new RunExecutor({ run, runId, progress, fn, host, steps });
+    const executor = new RunExecutor({ run, runId, progress, fn, owner, steps });
     slot.executor = executor;
     this.#eviction.entered(slot);
     return executor;
@@ -307,7 +312,7 @@ export class CachedRuns {
       return;
     }
     const { workflowId } = run;
-    if (dispatcher.term !== null && !isParked(run)) {
+    if (dispatcher.term !== null && !isRecordedAsSuspended(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
       proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NO_OWNER });
     }
@@ -321,10 +326,6 @@ function dropExecutor(slot: RunSlot): void {
   executor?.drop();
 }
 
-// Hydration reads the histories of runs for replay, a few at a time.
-//
-// Invariant: it delivers the whole history, contiguous from seq 0 through the requested seq.
-
 /** A request to read one history. */
 interface HydrationRequest {
   readonly run: ActiveRun;
@@ -337,7 +338,11 @@ interface HydrationRequest {
 /** Reads by key are synchronous, so after this many the event loop gets a turn. */
 const KEYED_READS_MAX = 512;
 
-/** Reads histories in the order of their requests. */
+/**
+ * Hydration reads the histories of runs for replay, a few at a time.
+ *
+ * Invariant: it delivers the whole history, contiguous from seq 0 through the requested seq.
+ */
 export class Hydration {
   readonly #state: StateReader;
   readonly #scheduler: Scheduler;
@@ -498,7 +503,7 @@ export class RunSlots {
     const run = this.active(name);
     if (run === undefined) return undefined;
     // No leader has executed the function beyond the event at which the run was suspended.
-    return this.add(run, RunProgress.existing(run, run.parkedThrough ?? run.lastSeq));
+    return this.add(run, RunProgress.existing(run, run.suspendedThrough ?? run.lastSeq));
   }
 
   /** Creates the slot of an active run; `progress` defaults to that of a run which any leader may have executed. */
@@ -528,7 +533,7 @@ export class RunSlots {
 
   /** Removes the slot if its run is suspended and nothing on this node waits for it. */
   maybeSleep(slot: RunSlot | undefined): void {
-    if (slot?.isEmpty === true && isParked(slot.run)) this.remove(slot);
+    if (slot?.isEmpty === true && isRecordedAsSuspended(slot.run)) this.remove(slot);
   }
 
   /** Removes all slots, because the state has been replaced. Returns them, and the runs that were active. */
@@ -542,15 +547,10 @@ export class RunSlots {
   }
 }
 
-// CrashLoopRecovery hydrates runs one at a time after repeated unclean exits of the node. Each run is recorded durably before its function
-// is called, so that the next start knows which one crashed the process.
-//
-// Invariant: while a run is recorded, no other run is hydrated.
-
 interface CrashLoopRecoveryOptions {
   readonly scheduler: Scheduler;
   /** True for a run that is hydrated after all others. */
-  readonly isAccused: (run: RunName) => boolean;
+  readonly isBlamed: (run: RunName) => boolean;
   /** Records the run that is hydrated next; null when all are. */
   readonly hydrating: (run: RunName | null) => void;
   /** Hydrates a run. Its slot reports when it has settled. */
@@ -561,7 +561,12 @@ interface CrashLoopRecoveryOptions {
   readonly done: () => void;
 }
 
-/** The queue of runs to hydrate one at a time. */
+/**
+ * CrashLoopRecovery hydrates runs one at a time after repeated unclean exits of the node. Each run is recorded durably before its function
+ * is called, so that the next start knows which one crashed the process.
+ *
+ * Invariant: while a run is recorded, no other run is hydrated.
+ */
 export class CrashLoopRecovery {
   readonly #options: CrashLoopRecoveryOptions;
   readonly #waiting = new Set<RunSlot>();
@@ -581,7 +586,7 @@ export class CrashLoopRecovery {
       this.#options.hydrate(slot);
       return;
     }
-    (this.#options.isAccused(slot.run) ? this.#last : this.#waiting).add(slot);
+    (this.#options.isBlamed(slot.run) ? this.#last : this.#waiting).add(slot);
     slot.isRecovering = true;
     if (this.#isRunning) return;
     this.#isRunning = true;

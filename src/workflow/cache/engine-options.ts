@@ -2,12 +2,12 @@
 
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView, TargetRun } from "../../machine/run-view.ts";
-import type { Failure, Outcome } from "../../model/command.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import type { Failure, Outcome } from "../../model/commands/command.ts";
+import type { Members } from "../../model/commands/members.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
-import type { Members } from "../../model/members.ts";
-import type { ReplicatedLog } from "../../model/replicated-log.ts";
-import type { StateReader } from "../../model/state-reader.ts";
+import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";

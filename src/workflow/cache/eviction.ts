@@ -163,9 +163,9 @@ export class Eviction {
  * True if a run is suspended: it has nothing to do until an event after those it had consumed when it was evicted, or, if it is paused or
  * a queued fork, until it resumes.
  */
-export function isParked(run: ActiveRun): boolean {
-  const { parkedThrough } = run;
-  return parkedThrough !== null && parkedThrough >= (heldAt(run) ?? run.lastSeq);
+export function isRecordedAsSuspended(run: ActiveRun): boolean {
+  const { suspendedThrough } = run;
+  return suspendedThrough !== null && suspendedThrough >= (heldAt(run) ?? run.lastSeq);
 }
 
 interface AnchorOptions {

@@ -6,7 +6,7 @@ import type { RunSummary } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { AttemptProgress } from "../attempt/step-attempt.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
@@ -182,7 +182,7 @@ export async function queryRun<T>(
   cachedRuns.hydrate(slot);
   const through = active.lastSeq;
   return new Promise((resolve, reject) => {
-    const ask = (): void => {
+    const check = (): void => {
       const { executor } = slot;
       if (slots.get(run) !== slot || executor === null) resolve({ type: "moved" });
       else if (executor.blockedBy !== null) {
@@ -198,9 +198,9 @@ export async function queryRun<T>(
     };
     const wait = (): void => {
       slot.onSettled ??= [];
-      slot.onSettled.push({ through, notify: ask });
+      slot.onSettled.push({ through, notify: check });
     };
-    if (slot.isSettled(through)) ask();
+    if (slot.isSettled(through)) check();
     else wait();
   });
 }

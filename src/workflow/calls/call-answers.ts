@@ -14,12 +14,12 @@ import {
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
-import type { Failure } from "../../model/command.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { errorOf } from "../../model/failure.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 
 /** Restores the error with which another node has answered a call. */
@@ -112,9 +112,9 @@ export function notTarget(
 export function waitTimedOut(
   target: RunTarget,
   timeoutMs: number,
-  { host, engine }: { readonly host: StateHost; readonly engine: RunStatusSource },
+  { applyLoop, engine }: { readonly applyLoop: ApplyLoop; readonly engine: RunStatusSource },
 ): WaitTimeoutError {
-  const run = host.machine.targetRun(target);
+  const run = applyLoop.machine.targetRun(target);
   const blockingError = run === undefined ? null : engine.runStatus.blockingError(run);
   return new WaitTimeoutError({
     workflowId: target.workflowId,

@@ -37,35 +37,35 @@ import {
 import type { ActiveRun, CommandResult, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { NOTHING_SET } from "../../machine/queues.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import {
+  REPLAY_RULES,
+  REPLAY_RULES_LEVEL,
+  RULES_1_LEVEL,
+  rulesAt,
+} from "../../model/base/replay-rules.ts";
 import {
   type CallCommand,
   encodeCommand,
   type Outcome,
   type RunFork,
   type RunStart,
-} from "../../model/command.ts";
-import { TRACE_LEVEL } from "../../model/command-levels.ts";
+} from "../../model/commands/command.ts";
+import { TRACE_LEVEL } from "../../model/commands/command-levels.ts";
+import { queueRequests } from "../../model/commands/queue-commands.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
-import { queueRequests } from "../../model/queue-commands.ts";
-import {
-  REPLAY_RULES,
-  REPLAY_RULES_LEVEL,
-  RULES_1_LEVEL,
-  rulesAt,
-} from "../../model/replay-rules.ts";
 import type { RunQuery } from "../../model/run-listing.ts";
 import type { CountRequest } from "../../model/run-tally.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
-import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/promises.ts";
+import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/context/promises.ts";
+import { firstSignal, signalRequestId } from "../execution/context/send-ids.ts";
 import type { Registry } from "../execution/registry.ts";
-import { firstSignal, signalRequestId } from "../execution/send-ids.ts";
 import { activeTracing, type Tracing } from "../execution/tracing.ts";
 import {
   type BoundedCall,
@@ -319,7 +319,7 @@ export class GroupCalls implements WorkflowService {
 
   /** Reads what the state machine has in memory. */
   readMachine<T>(bounds: ReadBounds, read: (machine: Machine) => T): Promise<T> {
-    return this.#read(bounds, () => read(this.#options.host.machine));
+    return this.#read(bounds, () => read(this.#options.applyLoop.machine));
   }
 
   describe(target: RunTarget, bounds: ReadBounds, visit?: EventVisitor): Promise<DescribedRun> {
@@ -365,7 +365,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   workflowOf(target: RunTarget): { name: string; version: number } | undefined {
-    const run = this.#options.host.machine.targetRun(target);
+    const run = this.#options.applyLoop.machine.targetRun(target);
     if (run === undefined || !isTargetWorkflow(run, target)) return undefined;
     return { name: run.workflowName, version: run.workflowVersion };
   }
@@ -451,14 +451,14 @@ export class GroupCalls implements WorkflowService {
     called: Omit<CallOfRun, "limits">,
     bounds: CallBounds,
   ): Promise<void> {
-    const { host, historyLimits } = this.#options;
+    const { applyLoop, historyLimits } = this.#options;
     return this.#propose<void>(bounds, {
       encode: (knownLevel) => encodeCall(command, knownLevel),
       request: command,
       accept: command.type === "Update" ? (encoded) => this.accept(encoded) : undefined,
       name: `${called.name} of ${JSON.stringify(command.workflowId)}`,
       answer: (result) => {
-        checkCallResult({ ...called, limits: historyLimits }, result, host.machine);
+        checkCallResult({ ...called, limits: historyLimits }, result, applyLoop.machine);
       },
     });
   }
@@ -499,11 +499,11 @@ export class GroupCalls implements WorkflowService {
     bounds: ReadBounds,
     read: (reader: RunReader, isOver: () => boolean) => T | Promise<T>,
   ): Promise<T> {
-    const { host, reader } = this.#options;
+    const { applyLoop, reader } = this.#options;
     let isOver = false;
     try {
       return await this.#bounded(bounds, async () => {
-        await host.readable(bounds);
+        await applyLoop.readable(bounds);
         return read(reader, () => isOver);
       });
     } finally {
@@ -513,12 +513,12 @@ export class GroupCalls implements WorkflowService {
 
   /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
   #caughtUp(bounds: CallBounds): Promise<void> {
-    return this.#bounded(bounds, () => this.#options.host.caughtUp());
+    return this.#bounded(bounds, () => this.#options.applyLoop.caughtUp());
   }
 
   #whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
-    const { host } = this.#options;
-    const done = host.caughtUp().then(() => {
+    const { applyLoop } = this.#options;
+    const done = applyLoop.caughtUp().then(() => {
       if (!call.isOver) then();
     });
     // Errors, such as an unreadable row, go to the caller.
@@ -528,15 +528,13 @@ export class GroupCalls implements WorkflowService {
   }
 
   #find(target: RunTarget): RunView {
-    return foundRun(this.#options.host.machine, target);
+    return foundRun(this.#options.applyLoop.machine, target);
   }
 }
 
-// ---- starts
-
 interface StartCallOptions {
   readonly ids: IdSource;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly historyLimits: HistoryLimits;
   readonly scheduler: Scheduler;
   readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
@@ -560,38 +558,38 @@ type TracedStart = StartRequest & Pick<RunStart, "trace">;
 /** The proposal of a start. Every attempt has the same request id. */
 class StartCall implements ProposedCallOptions<StartAnswer> {
   readonly request: RunStart;
-  readonly #asked: StartRequest;
+  readonly #input: StartRequest;
   readonly #options: StartCallOptions;
 
-  constructor(asked: TracedStart, bounds: CallBounds, options: StartCallOptions) {
+  constructor(input: TracedStart, bounds: CallBounds, options: StartCallOptions) {
     const { ids, historyLimits } = options;
-    this.#asked = asked;
+    this.#input = input;
     this.#options = options;
     // No spread, which would allocate several times as much. The type ensures that no field is left out.
     this.request = {
       type: "RunStart",
       requestId: bounds.requestId ?? ids.id16(),
       runId: ids.id16(),
-      workflowId: asked.workflowId,
-      workflowName: asked.workflowName,
-      workflowVersion: asked.workflowVersion,
-      input: asked.input,
-      ifRunning: asked.ifRunning,
-      ifClosed: asked.ifClosed,
-      runTimeoutMs: asked.runTimeoutMs,
-      startDelayMs: asked.startDelayMs,
-      attributes: asked.attributes,
-      searchable: asked.searchable,
-      memo: asked.memo,
-      metadata: asked.metadata,
-      onFailure: asked.onFailure,
-      retentionMs: asked.retentionMs,
-      signal: firstSignal(asked),
-      place: asked.place,
-      debounceMs: asked.debounceMs,
-      debounceMaxMs: asked.debounceMaxMs,
-      debounceKey: asked.debounceKey,
-      trace: asked.trace,
+      workflowId: input.workflowId,
+      workflowName: input.workflowName,
+      workflowVersion: input.workflowVersion,
+      input: input.input,
+      ifRunning: input.ifRunning,
+      ifClosed: input.ifClosed,
+      runTimeoutMs: input.runTimeoutMs,
+      startDelayMs: input.startDelayMs,
+      attributes: input.attributes,
+      searchable: input.searchable,
+      memo: input.memo,
+      metadata: input.metadata,
+      onFailure: input.onFailure,
+      retentionMs: input.retentionMs,
+      signal: firstSignal(input),
+      place: input.place,
+      debounceMs: input.debounceMs,
+      debounceMaxMs: input.debounceMaxMs,
+      debounceKey: input.debounceKey,
+      trace: input.trace,
       historyEventsMax: historyLimits.historyEventsMax,
       historyBytesMax: historyLimits.historyBytesMax,
       rules: REPLAY_RULES,
@@ -607,8 +605,8 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
   }
 
   answer(result: CommandResult): StartAnswer {
-    const { host, historyLimits: limits } = this.#options;
-    return startAnswer(this.#asked, result, { machine: host.machine, limits });
+    const { applyLoop, historyLimits: limits } = this.#options;
+    return startAnswer(this.#input, result, { machine: applyLoop.machine, limits });
   }
 }
 
@@ -644,11 +642,9 @@ async function startOrJoin(
   }
 }
 
-// ---- promise settlements
-
 interface PromiseCallOptions {
   readonly scheduler: Scheduler;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly ids: IdSource;
   /** Resolves when everything acknowledged before is applied here. */
   readonly caughtUp: () => Promise<void>;
@@ -672,13 +668,13 @@ interface PromiseCallOptions {
 async function settlePromise(
   { promiseId, outcome: sent }: { readonly promiseId: string; readonly outcome: Outcome },
   bounds: CallBounds,
-  { scheduler, host, ids, caughtUp, check, callRun }: PromiseCallOptions,
+  { scheduler, applyLoop, ids, caughtUp, check, callRun }: PromiseCallOptions,
 ): Promise<void> {
   const promise = parsePromiseId(promiseId, "the id of the promise");
   const from = scheduler.now();
   // This node may not know the run yet.
-  if (!isPromiseRetained(promise, host.machine)) await caughtUp();
-  if (!isPromiseRetained(promise, host.machine)) throw new PromiseNotFoundError();
+  if (!isPromiseRetained(promise, applyLoop.machine)) await caughtUp();
+  if (!isPromiseRetained(promise, applyLoop.machine)) throw new PromiseNotFoundError();
   const outcome = promise.hasSchema ? await check(promise, sent) : sent;
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
@@ -688,8 +684,6 @@ async function settlePromise(
     { ...bounds, timeoutMs: bounds.timeoutMs - (scheduler.now() - from) },
   );
 }
-
-// ---- queues
 
 /** Maximum number of keys in a queue's description. */
 const KEYS_MAX = 100;
@@ -713,9 +707,9 @@ async function setQueue(
 /** Describes a queue from the state. */
 function describedQueue(
   name: string,
-  { host, registry }: { readonly host: StateHost; readonly registry: Registry },
+  { applyLoop, registry }: { readonly applyLoop: ApplyLoop; readonly registry: Registry },
 ): DescribedQueue {
-  const view = host.machine.queues.get(name);
+  const view = applyLoop.machine.queues.get(name);
   const { isPaused, limits } = view?.record ?? NOTHING_SET;
   const keys = view?.keys;
   return {
@@ -730,8 +724,6 @@ function describedQueue(
         : Array.from(keys ?? [], ([key, { waiting, running }]) => ({ key, waiting, running })),
   };
 }
-
-// ---- ids of updates and promises
 
 /** Derives the request id of an update. Names have no control characters, so it cannot collide with a signal's. */
 function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {

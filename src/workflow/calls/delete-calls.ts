@@ -10,16 +10,16 @@ import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { handlerId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
+import { isChildKey } from "../../model/base/operation-key.ts";
 import {
   decodeCommand,
   encodeCommand,
   type ParentRef,
   type RunDelete,
   type RunDismiss,
-} from "../../model/command.ts";
-import { RUN_STATUSES } from "../../model/command-choices.ts";
-import { RETIRE_REQUESTS_MAX } from "../../model/limits.ts";
-import { isChildKey } from "../../model/operation-key.ts";
+} from "../../model/commands/command.ts";
+import { RUN_STATUSES } from "../../model/commands/command-choices.ts";
 import { isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
 import {
   heldOf,
@@ -28,12 +28,12 @@ import {
   parseStatusKey,
   runsOf,
   statusRange,
-} from "../../model/state-keys.ts";
-import type { KeyRange } from "../../model/state-reader.ts";
+} from "../../model/state/state-keys.ts";
+import type { KeyRange } from "../../model/state/state-reader.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { ForkCallOptions } from "./fork-calls.ts";
 
-type Options = Pick<ForkCallOptions, "ids" | "host" | "reader" | "caughtUp" | "propose">;
+type Options = Pick<ForkCallOptions, "ids" | "applyLoop" | "reader" | "caughtUp" | "propose">;
 
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
@@ -46,7 +46,7 @@ export async function dismissRun(
 ): Promise<void> {
   const requestId = await newRequest("RunDismiss", target, bounds, options);
   if (requestId === null) return;
-  const run = foundRun(options.host.machine, target);
+  const run = foundRun(options.applyLoop.machine, target);
   if (run.status === "running") throw new RunNotEndedError({ ...run, call: "dismiss" });
   const dismiss = ({ workflowId, runNumber, runId }: RunView): Promise<void> =>
     propose(
@@ -60,7 +60,7 @@ export async function dismissRun(
 
 /** Returns the failed children of a failed run, and theirs, that need attention. */
 async function failedBelow(run: RunView, options: Options): Promise<RunView[]> {
-  const { machine } = options.host;
+  const { machine } = options.applyLoop;
   if (run.status !== "failed" || !machine.isNewest(run)) return [];
   // A resumed child names the run that first started it.
   let parents = [run];
@@ -112,7 +112,7 @@ async function newRequest(
 ): Promise<Uint8Array | null> {
   await options.caughtUp();
   const requestId = bounds.requestId ?? options.ids.id16();
-  return options.host.machine.requestResult({ type, workflowId, requestId }) === undefined
+  return options.applyLoop.machine.requestResult({ type, workflowId, requestId }) === undefined
     ? requestId
     : null;
 }
@@ -126,7 +126,7 @@ async function targetRuns(target: RunTarget, options: Options): Promise<RunView[
     if (newest !== undefined && !isTargetWorkflow(newest, target)) throw notTarget(target, newest);
     return runs;
   }
-  const last = foundRun(options.host.machine, target);
+  const last = foundRun(options.applyLoop.machine, target);
   if (last.runNumber === runNumber) return [last];
   const runs = await storedRuns(workflowId, options);
   return runs.filter((run) => run.runNumber >= runNumber && run.runNumber <= last.runNumber);
@@ -135,7 +135,7 @@ async function targetRuns(target: RunTarget, options: Options): Promise<RunView[
 async function storedRuns(workflowId: string, options: Options): Promise<RunView[]> {
   const runs: RunView[] = [];
   await forEachKey(runsOf(workflowId), options, (key) => {
-    const run = options.host.machine.findRun(workflowId, parseRunKey(key).runNumber);
+    const run = options.applyLoop.machine.findRun(workflowId, parseRunKey(key).runNumber);
     if (run !== undefined) runs.push(run);
   });
   return runs;
@@ -226,7 +226,7 @@ async function forEachChild(
   for (const status of RUN_STATUSES) {
     await forEachKey(statusRange(status, span), options, (key) => {
       const { workflowId, runNumber } = parseStatusKey(key);
-      const run = options.host.machine.findRun(workflowId, runNumber);
+      const run = options.applyLoop.machine.findRun(workflowId, runNumber);
       const parent = run && firstParent(run, options);
       if (parent !== undefined) visit(workflowId, parent);
     });
@@ -253,15 +253,15 @@ async function deleteRun(
   do {
     const part = { held: held.splice(0, RETIRE_REQUESTS_MAX), holdsMore: held.length > 0 };
     await propose({ type: "RunDelete", ...name, runId, ...call, ...part }, bounds, options);
-  } while (options.host.machine.findRun(workflowId, runNumber)?.runId.join() === runId.join());
+  } while (options.applyLoop.machine.findRun(workflowId, runNumber)?.runId.join() === runId.join());
 }
 
 async function forEachKey(
   range: KeyRange,
-  { host }: Options,
+  { applyLoop }: Options,
   visit: (key: string) => unknown,
 ): Promise<void> {
-  for await (const page of host.overlay.scan(range)) for (const { key } of page) visit(key);
+  for await (const page of applyLoop.overlay.scan(range)) for (const { key } of page) visit(key);
 }
 
 async function propose(

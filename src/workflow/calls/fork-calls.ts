@@ -10,6 +10,9 @@ import {
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import { compensatedSaga } from "../../model/base/operation-key.ts";
+import { rulesAt } from "../../model/base/replay-rules.ts";
 import {
   type EarlierSeed,
   encodeCommand,
@@ -20,20 +23,17 @@ import {
   type RunStart,
   type SeqRange,
   START_KEY,
-} from "../../model/command.ts";
-import { FORK_INHERITANCE_LEVEL, NESTED_START_LEVEL } from "../../model/command-levels.ts";
-import { nextFailureHandler } from "../../model/failure-handler.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
-import { compensatedSaga } from "../../model/operation-key.ts";
-import { rulesAt } from "../../model/replay-rules.ts";
-import type { RunName } from "../../model/state-keys.ts";
+} from "../../model/commands/command.ts";
+import { FORK_INHERITANCE_LEVEL, NESTED_START_LEVEL } from "../../model/commands/command-levels.ts";
+import { nextFailureHandler } from "../../model/commands/failure-handler.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
-import { startsImmediately } from "../execution/function-call.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
+import { startsImmediately } from "../execution/function-execution.ts";
 import type { Registry } from "../execution/registry.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
@@ -52,7 +52,7 @@ export interface ForkCallOptions {
   readonly nodeId?: string | undefined;
   readonly logger: Logger;
   readonly ids: IdSource;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly reader: RunReader;
   readonly registry: Pick<Registry, "get">;
   readonly historyLimits: HistoryLimits;
@@ -69,7 +69,7 @@ export interface ForkCallOptions {
 /** The dependencies of building a fork. */
 type PrepareOptions = Pick<
   ForkCallOptions,
-  "ids" | "host" | "reader" | "registry" | "historyLimits" | "payloadBytesMax"
+  "ids" | "applyLoop" | "reader" | "registry" | "historyLimits" | "payloadBytesMax"
 >;
 
 /** Starts a run with events of another one. */
@@ -80,7 +80,7 @@ export async function forkRun(
 ): Promise<RunName> {
   const from = options.scheduler.now();
   await options.caughtUp();
-  const { machine } = options.host;
+  const { machine } = options.applyLoop;
   const workflowId = request.workflowId ?? target.workflowId;
   const requestId = bounds.requestId ?? options.ids.id16();
   // A repeated call would find its own fork as the newest run, and refuse to fork it.
@@ -133,7 +133,7 @@ export async function childFork(
   workflowId: string,
   options: PrepareOptions,
 ): Promise<RunFork | null> {
-  const run = options.host.machine.findRun(workflowId);
+  const run = options.applyLoop.machine.findRun(workflowId);
   if (run === undefined || run.status === "running" || run.status === "completed") return null;
   const same = { from: null, workflowId, workflowVersion: null, input: null };
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
@@ -142,22 +142,23 @@ export async function childFork(
 }
 
 /** @throws {ForkRefusedError} when a later fork of the run, or of a run that it is a fork of, may have done what this one would do. */
-async function checkOtherForks(run: RunView, { host, reader }: PrepareOptions): Promise<void> {
+async function checkOtherForks(run: RunView, { applyLoop, reader }: PrepareOptions): Promise<void> {
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
-  if (host.machine.isNewest(run)) return;
+  if (applyLoop.machine.isNewest(run)) return;
   for (let source: RunView | undefined = run; source !== undefined; ) {
     for (let to = source.forkedTo; isLater(to); ) {
-      const fork = host.machine.findRun(workflowId, to.runNumber);
+      const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
       if (fork === undefined || fork.status === "running" || (await hadEffect(fork, reader))) {
         const unclear = `run ${to.runNumber} has resumed it`;
         throw new ForkRefusedError({ workflowId, index: 0, unclear });
       }
       to = fork.forkedTo;
     }
-    const from: ForkOrigin | undefined = (await historyOf(source, reader)).start.forkedFrom;
-    const found: RunView | undefined = from && host.machine.findRun(workflowId, from.runNumber);
+    const from: ForkOrigin | undefined = (await readSourceHistory(source, reader)).start.forkedFrom;
+    const found: RunView | undefined =
+      from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
   }
 }
@@ -165,7 +166,7 @@ async function checkOtherForks(run: RunView, { host, reader }: PrepareOptions): 
 /** True if an ended fork may have had an effect of its own. */
 async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
   if (fork.status !== "failed" && fork.status !== "terminated") return true;
-  const { events } = await historyOf(fork, reader);
+  const { events } = await readSourceHistory(fork, reader);
   const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
   return (
     (fork.startedSteps?.length ?? 0) > 0 ||
@@ -174,7 +175,7 @@ async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
 }
 
 /** True for the end of a child that has been forked since, under its own workflow id. */
-function isRepaired({ childEnd: end }: EventSummary, { machine }: StateHost): boolean {
+function isRepaired({ childEnd: end }: EventSummary, { machine }: ApplyLoop): boolean {
   const newest = end !== null && "workflowId" in end ? machine.findRun(end.workflowId) : undefined;
   if (end === null || newest === undefined || newest.runNumber === 1) return false;
   if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
@@ -209,13 +210,15 @@ async function prepareFork(
   request: PlannedFork["request"],
   options: PrepareOptions,
 ): Promise<PreparedFork> {
-  const { start, events } = await historyOf(run, options.reader);
+  const { start, events } = await readSourceHistory(run, options.reader);
   const isDefault = request.from === null;
   const graph = isDefault ? graphOf(start, events) : null;
   const copiedThrough = start.forkedFrom?.copiedThrough ?? 0;
   const hasSameInput = request.input === null || Buffer.compare(request.input, start.input) === 0;
   const repaired = new Set(
-    events.filter((event) => isDefault && isRepaired(event, options.host)).map(({ key }) => key),
+    events
+      .filter((event) => isDefault && isRepaired(event, options.applyLoop))
+      .map(({ key }) => key),
   );
   const source = { ...run, events, graph, copiedThrough, repaired };
   const plan = planFork(source, { ...request, hasSameInput });
@@ -283,7 +286,7 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
 function proposeFork(
   prepared: PreparedFork,
   bounds: CallBounds,
-  { propose, host, logger, nodeId }: ForkCallOptions,
+  { propose, applyLoop, logger, nodeId }: ForkCallOptions,
 ): Promise<RunName> {
   const { command } = prepared;
   const { workflowId, requestId, start } = command;
@@ -297,7 +300,7 @@ function proposeFork(
       name: `fork of ${JSON.stringify(start.forkedFrom.workflowId)}`,
       answer: (answer) => answer,
     });
-    return { workflowId, runNumber: newRunNumber(result, command, host) };
+    return { workflowId, runNumber: newRunNumber(result, command, applyLoop) };
   };
   const origin = { nodeId, link: start.trace };
   return activeTracing(logger)?.clientStart(start, origin, fork) ?? fork(undefined);
@@ -349,7 +352,7 @@ function queueEntryOf(
 }
 
 /** Reads the run's start and a summary of each event. */
-async function historyOf(
+async function readSourceHistory(
   run: RunView,
   reader: RunReader,
 ): Promise<{ readonly start: RunStart; readonly events: readonly EventSummary[] }> {
@@ -450,12 +453,12 @@ function startedBefore({
 /** Recognizes a graph by the input of its interpreter (graph/define-graph.ts). */
 function graphOf({ input }: RunStart, events: readonly EventSummary[]): ForkSource["graph"] {
   if (!events.some(({ key }) => key.startsWith("undo#"))) return null;
-  const given = decodeWithoutTypes(input, "input") as
+  const decoded = decodeWithoutTypes(input, "input") as
     | { keepsDeadLetters?: unknown; renewal?: { done: unknown[] } }
     | null
     | undefined;
-  if (given?.keepsDeadLetters === undefined) return null;
-  return { undoesEarlierRuns: (given.renewal?.done.length ?? 0) > 0 };
+  if (decoded?.keepsDeadLetters === undefined) return null;
+  return { undoesEarlierRuns: (decoded.renewal?.done.length ?? 0) > 0 };
 }
 
 function rangesOf(events: readonly EventSummary[]): SeqRange[] {
@@ -516,7 +519,7 @@ function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): E
   return [...earlier, { before: copiedThrough, runId: next.runId }];
 }
 
-function newRunNumber(result: CommandResult, { start }: RunFork, { machine }: StateHost): number {
+function newRunNumber(result: CommandResult, { start }: RunFork, { machine }: ApplyLoop): number {
   const { workflowId, forkedFrom } = start;
   invariant(result.type === "start", `a fork was answered with ${result.type}`);
   const { outcome, runNumber } = result;

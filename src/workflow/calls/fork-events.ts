@@ -1,5 +1,5 @@
 /** What the planning of a fork needs to know about each event of a history. */
-import { type Command, decodeCommand, type Failure } from "../../model/command.ts";
+import { type Command, decodeCommand, type Failure } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { answerOf, isPatchKey } from "../execution/patches.ts";
 

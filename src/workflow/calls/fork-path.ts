@@ -2,7 +2,7 @@
  * A fork that goes back before an undone step must take the path of the old run again, or it gives kept results to the wrong calls. It
  * gets its kept messages at once, and its steps take other times. This file finds the histories in which that can change the path.
  */
-import { scopeOfKey } from "../../model/operation-key.ts";
+import { scopeOfKey } from "../../model/base/operation-key.ts";
 import { type EventSummary, isEffect, isMessage } from "./fork-events.ts";
 
 const GRAPH_SIGNALS: ReadonlySet<string> = new Set(["discardNode", "retryNode"]);

@@ -10,10 +10,15 @@
 
 import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, InvalidArgumentError } from "../../errors/index.ts";
-import type { Failure } from "../../model/command.ts";
-import type { RunStatusName } from "../../model/history-event.ts";
-import { FORK_EVENTS_MAX } from "../../model/limits.ts";
-import { compensatedSaga, isChildKey, pathsAround, scopeOfKey } from "../../model/operation-key.ts";
+import { FORK_EVENTS_MAX } from "../../model/base/limits.ts";
+import type { RunStatusName } from "../../model/base/names.ts";
+import {
+  compensatedSaga,
+  isChildKey,
+  pathsAround,
+  scopeOfKey,
+} from "../../model/base/operation-key.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { type EventSummary, hasFailed, isEffect, isMessage, STEP } from "./fork-events.ts";
 import { unclearPath } from "./fork-path.ts";
 
@@ -99,8 +104,9 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
       hasDroppedUpdate = true;
     } else if (!isKept && isMessage(event)) {
       // A fork with another input, from the start, or from the settlement itself asks again.
-      const asksAgain = !choices.hasSameInput || (from !== null && (place === 1 || seq === place));
-      isKept = keepSignals && !(type === "PromiseSettled" && asksAgain);
+      const repeatsRequests =
+        !choices.hasSameInput || (from !== null && (place === 1 || seq === place));
+      isKept = keepSignals && !(type === "PromiseSettled" && repeatsRequests);
       hasDropped ||= !isKept;
     }
     if (!isKept) continue;
@@ -168,8 +174,6 @@ export function repeatedKeys(events: readonly EventSummary[], { place, kept }: F
 function resumes({ repaired }: ForkSource, { children }: Choices, key: string): boolean {
   return children === "resume" || repaired.has(key);
 }
-
-// ---- the default fork
 
 /** Finds the operations that run again. The fork resumes before the first of them, and keeps the outcomes of the others. */
 function resumption(source: ForkSource, choices: Choices): Resumption {
@@ -296,8 +300,6 @@ function failedSteps(
   }
   return [...keys];
 }
-
-// ---- compensations
 
 /** A saga, or a graph, that has started to undo itself. */
 interface UndoneSaga {
@@ -426,8 +428,6 @@ function countNames(parts: readonly string[]): Map<string, number> {
   for (const name of parts.map(nameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);
   return counts;
 }
-
-// ---- where the run failed
 
 /** Returns the position that the caller names; at least 1. */
 function chosenPosition(source: ForkSource, from: string | number): number {

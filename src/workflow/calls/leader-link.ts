@@ -3,7 +3,7 @@
  * them.
  */
 
-import type { Failure } from "../../model/command.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import type { TooNew } from "../leader/proposals.ts";
 
 /** Result of a call that was forwarded to the leader. */

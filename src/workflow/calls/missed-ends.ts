@@ -3,12 +3,12 @@
  * members. Runs that both started and ended in between are not reported.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { EngineListener } from "../cache/engine-options.ts";
 import type { RunReader } from "./run-reader.ts";
 
 export interface MissedEndsOptions {
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly reader: RunReader;
   readonly listener: Pick<EngineListener, "runStarted" | "runEnded" | "membersChanged"> & {
     /** Called before the changes are reported. */
@@ -30,7 +30,7 @@ export class MissedEnds {
 
   /** Records the runs that were active in the replaced state. */
   replaced(former: readonly ActiveRun[]): void {
-    this.#since ??= this.#options.host.machine.machineTime;
+    this.#since ??= this.#options.applyLoop.machine.machineTime;
     for (const run of former) this.#former.set(nameOf(run), run);
   }
 
@@ -41,9 +41,10 @@ export class MissedEnds {
   loaded(forgotten: (run: ActiveRun) => void): void {
     const former = this.#former;
     this.#former = new Map();
-    const { listener, host } = this.#options;
+    const { listener, applyLoop } = this.#options;
     const started: ActiveRun[] = [];
-    for (const run of host.machine.activeRuns()) if (!former.delete(nameOf(run))) started.push(run);
+    for (const run of applyLoop.machine.activeRuns())
+      if (!former.delete(nameOf(run))) started.push(run);
     const ended: RunEndedEffect[] = [];
     for (const run of former.values()) {
       const end = this.#endOf(run);
@@ -52,15 +53,15 @@ export class MissedEnds {
     }
     if (this.#since !== null) listener.eventsMissed(this.#since);
     this.#since = null;
-    listener.membersChanged(host.machine.members());
+    listener.membersChanged(applyLoop.machine.members());
     for (const run of started) listener.runStarted(run);
     for (const end of ended) listener.runEnded(end);
   }
 
   /** Returns null if the run has been deleted since. */
   #endOf(run: ActiveRun): RunEndedEffect | null {
-    const { host, reader } = this.#options;
-    const found = host.machine.findRun(run.workflowId, run.runNumber);
+    const { applyLoop, reader } = this.#options;
+    const found = applyLoop.machine.findRun(run.workflowId, run.runNumber);
     if (found === undefined || found.status === "running" || nameOf(found) !== nameOf(run)) {
       return null;
     }

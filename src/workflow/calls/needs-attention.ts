@@ -7,14 +7,14 @@
 import type { LookCounts, LookReason } from "../../api/description.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
-import type { Command, Failure } from "../../model/command.ts";
-import { SCHEDULE_RUN_PREFIX } from "../../model/names.ts";
-import { isPublished } from "../../model/published.ts";
+import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
+import type { Command, Failure } from "../../model/commands/command.ts";
+import { isPublished } from "../../model/commands/published.ts";
 import type { ListingScan } from "../../model/run-listing.ts";
 import { runAt } from "../../model/run-query.ts";
 import { isOpenFailure } from "../../model/run-record.ts";
-import { statusKey } from "../../model/state-keys.ts";
-import type { StateRow } from "../../model/state-reader.ts";
+import { statusKey } from "../../model/state/state-keys.ts";
+import type { StateRow } from "../../model/state/state-reader.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 

@@ -5,9 +5,9 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { raftwork } from "../../gen/raftwork.js";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
-import { decodeWith, flag, text, uint64 } from "../../model/wire.ts";
+import { decodeWith, flag, text, uint64 } from "../../model/wire/wire.ts";
 import { ownVersion } from "../../util/own-version.ts";
 
 /** Statistics of one node. */

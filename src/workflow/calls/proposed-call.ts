@@ -19,15 +19,15 @@ import {
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
-import { type Command, decodeCommand, type StreamWrite } from "../../model/command.ts";
-import { COMMAND_LEVEL } from "../../model/command-levels.ts";
+import { COMMAND_EXTRA_BYTES } from "../../model/base/limits.ts";
+import { type Command, decodeCommand, type StreamWrite } from "../../model/commands/command.ts";
+import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
+import { levelOfAll } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failure.ts";
-import { COMMAND_EXTRA_BYTES } from "../../model/limits.ts";
-import { levelOfAll } from "../../model/members.ts";
-import type { DropReason, ReplicatedLog } from "../../model/replicated-log.ts";
+import type { DropReason, ReplicatedLog } from "../../model/state/replicated-log.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leader/proposals.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import { remoteError } from "./call-answers.ts";
@@ -36,7 +36,7 @@ import type { UpdateGate } from "./update-calls.ts";
 
 export interface CallDependencies {
   readonly log: ReplicatedLog;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
   /** Used in error messages. */
@@ -102,9 +102,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const { accept } = this.#options;
     const command = this.#command;
     if (call.isOver) return;
-    const { term, leaderReplicaId } = dependencies.host;
+    const { term, leaderReplicaId } = dependencies.applyLoop;
     if (term !== null && accept !== undefined) {
-      this.#forward({ forward: (_to, given) => accept(given) }, leaderReplicaId);
+      this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
       dependencies.proposals.propose({ command, term, source: "outside", owner: this });
@@ -143,8 +143,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const { name, request } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
-    const { host, log } = dependencies;
-    if (request?.type !== "Update" || host.leaderReplicaId === 0) return new NoQuorumError(log);
+    const { applyLoop, log } = dependencies;
+    if (request?.type !== "Update" || applyLoop.leaderReplicaId === 0)
+      return new NoQuorumError(log);
     // The leader refuses an update that it cannot validate yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
     const advice =
@@ -170,10 +171,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #checkLevel(): void {
     const call = this.#call;
     const dependencies = this.#dependencies;
-    dependencies.host.caughtUp().then(
+    dependencies.applyLoop.caughtUp().then(
       () => {
         if (call.isOver) return;
-        const { members } = dependencies.host.machine.members();
+        const { members } = dependencies.applyLoop.machine.members();
         const knownLevel = members.length > 0 ? levelOfAll(members) : Infinity;
         this.#isLevelChecked = dependencies.proposals.levelOf(this.#command) <= knownLevel;
         if (this.#isLevelChecked) this.start();
@@ -186,7 +187,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #awaitLeader(): void {
-    const stop = this.#dependencies.host.onLeader(() => {
+    const stop = this.#dependencies.applyLoop.onLeader(() => {
       stopWaiting();
       this.start();
     });
@@ -233,11 +234,11 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
-  #awaitOtherLeader(askedReplicaId: number): void {
-    const { host, scheduler } = this.#dependencies;
+  #awaitOtherLeader(targetReplicaId: number): void {
+    const { applyLoop, scheduler } = this.#dependencies;
     const isOther = (): boolean =>
-      host.term !== null || ![0, askedReplicaId].includes(host.leaderReplicaId);
-    const stop = host.onLeader(() => {
+      applyLoop.term !== null || ![0, targetReplicaId].includes(applyLoop.leaderReplicaId);
+    const stop = applyLoop.onLeader(() => {
       if (this.#timer !== null || !isOther()) return;
       this.#timer = scheduler.setTimeout(() => {
         this.#timer = null;
@@ -269,7 +270,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         // The call is applied, but its result is unknown until this node has applied it too.
         this.#isLost = true;
         // Read the result from the local state, so that the caller can read its own write at once.
-        void dependencies.host.appliedThrough(outcome.index).then(() => {
+        void dependencies.applyLoop.appliedThrough(outcome.index).then(() => {
           if (!call.isOver) this.#applied();
         });
         return;
@@ -302,7 +303,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const call = this.#call;
     const dependencies = this.#dependencies;
     const { request } = this.#options;
-    const result = request === null ? APPLIED : dependencies.host.machine.requestResult(request);
+    const result =
+      request === null ? APPLIED : dependencies.applyLoop.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
     // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
     else call.reject(this.timedOut());
@@ -386,12 +388,12 @@ export async function acceptCall(
   dependencies: AcceptDependencies,
   gate: UpdateGate,
 ): Promise<Forwarded> {
-  const { log, host, payloadBytesMax } = dependencies;
+  const { log, applyLoop, payloadBytesMax } = dependencies;
   // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
     return { type: "tooLarge", limitBytes: payloadBytesMax };
   }
-  const command = commandOf(encoded, log.group);
+  const command = tryDecodeCommand(encoded, log.group);
   // The command is from a newer version than this node, whatever the other members support.
   if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
   // All other commands are proposed only by the leader itself.
@@ -399,7 +401,7 @@ export async function acceptCall(
     const expected = "a client call or a stream write";
     throw new MalformedBytesError({ field: "the call", expected, found: command.type });
   }
-  const { term } = host;
+  const { term } = applyLoop;
   if (term === null) return { type: "refused" };
   if (command.type === "StreamWrite" && isObsolete(command, dependencies)) {
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
@@ -416,9 +418,9 @@ export async function acceptCall(
  */
 function isObsolete(
   { workflowId, key }: StreamWrite,
-  { host, engine }: AcceptDependencies,
+  { applyLoop, engine }: AcceptDependencies,
 ): boolean {
-  const run = host.machine.activeRun(workflowId);
+  const run = applyLoop.machine.activeRun(workflowId);
   return run !== undefined && !engine.awaitsStep(run, key);
 }
 
@@ -441,7 +443,7 @@ function proposeIn(
   });
 }
 
-function commandOf(encoded: Uint8Array, group: number): Command | null {
+function tryDecodeCommand(encoded: Uint8Array, group: number): Command | null {
   try {
     return decodeCommand(encoded, { group, index: 0 });
   } catch (error) {
@@ -452,7 +454,7 @@ function commandOf(encoded: Uint8Array, group: number): Command | null {
 
 function forwardedOf(outcome: ProposalOutcome, dependencies: CallDependencies): Forwarded {
   if (outcome.type === "committed")
-    return { type: "applied", index: dependencies.host.appliedIndex };
+    return { type: "applied", index: dependencies.applyLoop.appliedIndex };
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;
   if (outcome.reason !== "overloaded") return { type: "refused" };

@@ -16,30 +16,30 @@ import {
 import { raftwork } from "../../gen/raftwork.js";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
-import type { Failure, Outcome } from "../../model/command.ts";
-import { CHECKED_INPUT_LEVEL } from "../../model/command-levels.ts";
+import { GRAPH_VENDOR } from "../../model/base/names.ts";
+import { parseOperationKey } from "../../model/base/operation-key.ts";
+import type { Failure, Outcome } from "../../model/commands/command.ts";
+import { CHECKED_INPUT_LEVEL } from "../../model/commands/command-levels.ts";
+import { failureFromWire, failureToWire } from "../../model/commands/failure-wire.ts";
+import { levelOfAll } from "../../model/commands/members.ts";
+import { isPublished } from "../../model/commands/published.ts";
 import { failureOf } from "../../model/failure.ts";
-import { failureFromWire, failureToWire } from "../../model/failure-wire.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { levelOfAll } from "../../model/members.ts";
-import { GRAPH_VENDOR } from "../../model/names.ts";
-import { parseOperationKey } from "../../model/operation-key.ts";
-import { isPublished } from "../../model/published.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../../model/values/payload-codec.ts";
-import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire.ts";
+import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire/wire.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { QueryResult, StepsOnNode } from "../cache/run-status.ts";
+import { hasGraphListener } from "../execution/context/graph-support.ts";
+import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/context/queries.ts";
+import { validateUpdate } from "../execution/context/updates.ts";
 import { asActive, EndedRuns, ReplayedRun } from "../execution/ended-runs.ts";
 import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
-import { hasGraphListener } from "../execution/graph-host.ts";
-import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/queries.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { RunProgress } from "../execution/run-progress.ts";
-import { validateUpdate } from "../execution/updates.ts";
 import { foundRun, remoteError } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
@@ -101,12 +101,12 @@ export class QueryCalls {
    * @throws {WorkflowNotRegisteredError} when no node has the definition.
    */
   async query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array> {
-    const { host, scheduler } = this.#options;
+    const { applyLoop, scheduler } = this.#options;
     const until = scheduler.now() + bounds.timeoutMs;
     const follow = target.follow ?? target.runNumber === null;
-    await host.readable(bounds);
+    await applyLoop.readable(bounds);
     for (;;) {
-      const run = foundRun(host.machine, target);
+      const run = foundRun(applyLoop.machine, target);
       const leftMs = until - scheduler.now();
       const answer = await this.queryRun(run, { type: "query", ...request, follow }, leftMs);
       if (answer.length > 0 || leftMs <= 0 || this.#isClosed) return answer;
@@ -127,11 +127,11 @@ export class QueryCalls {
     timeoutMs: number = SETTLEMENT_MS,
   ): Promise<Outcome> {
     if (outcome.type !== "value") return outcome;
-    const { host } = this.#options;
-    await host.caughtUp();
+    const { applyLoop } = this.#options;
+    await applyLoop.caughtUp();
     const { workflowId, runNumber, key } = promise;
     const input = encodePayload([key, outcome.payload], { field: "value", limitBytes: Infinity });
-    const run = foundRun(host.machine, { workflowId, runNumber });
+    const run = foundRun(applyLoop.machine, { workflowId, runNumber });
     const payload = await this.queryRun(run, { type: "query", name: SETTLEMENT, input }, timeoutMs);
     return { type: "value", payload };
   }
@@ -139,9 +139,12 @@ export class QueryCalls {
   /** Returns the schemas of an active run's promises by key; none if this node cannot execute it. */
   async promiseSchemas(run: RunName): Promise<ReadonlyMap<string, StandardSchemaV1>> {
     const { engine } = this.#options;
-    const asked = await engine.query(run, ({ operations }) => new Map(operations.promiseSchemas));
+    const response = await engine.query(
+      run,
+      ({ operations }) => new Map(operations.promiseSchemas),
+    );
     await engine.afterTurn();
-    return asked.type === "answered" ? asked.answer : new Map();
+    return response.type === "answered" ? response.answer : new Map();
   }
 
   /** Queries a run that is known here, on any node that can answer. */
@@ -166,7 +169,7 @@ export class QueryCalls {
    * @throws {MalformedBytesError} when the bytes are not a query.
    */
   async answer(encoded: Uint8Array): Promise<Uint8Array> {
-    const { host, engine } = this.#options;
+    const { applyLoop, engine } = this.#options;
     const about = decodeStatsQuestion(encoded);
     if (about !== null) {
       const answer =
@@ -177,13 +180,13 @@ export class QueryCalls {
     }
     const request = decodeQuery(encoded);
     try {
-      await host.caughtUp();
-      const run = foundRun(host.machine, request);
+      await applyLoop.caughtUp();
+      const run = foundRun(applyLoop.machine, request);
       // An older leader would propose the update with its original input.
       const isTooNew =
         request.type === "validation" &&
         this.#schemaOf(run, request) !== undefined &&
-        levelOfAll(host.machine.members().members) < CHECKED_INPUT_LEVEL;
+        levelOfAll(applyLoop.machine.members().members) < CHECKED_INPUT_LEVEL;
       if (isTooNew) return encodeQueryResponse({ type: "unable" });
       const own = await this.#query(run, request);
       return encodeQueryResponse(own.type === "answered" ? own : { type: "unable" });
@@ -194,8 +197,8 @@ export class QueryCalls {
 
   /** Returns another node whose code fits the history of a run; null if none says so within `timeoutMs`. */
   async nodeThatReplays(name: RunName, timeoutMs: number): Promise<string | null> {
-    const { host, link } = this.#options;
-    const run = foundRun(host.machine, name);
+    const { applyLoop, link } = this.#options;
+    const run = foundRun(applyLoop.machine, name);
     const { workflowId, runNumber } = run;
     const input = encodePayload(null, { field: "input", limitBytes: Infinity });
     const probe = encodeQuery({ type: "query", name: PROBE, input, workflowId, runNumber });
@@ -240,9 +243,9 @@ export class QueryCalls {
   }
 
   async #ownStats(): Promise<NodeStats> {
-    const { host, dataDir } = this.#options;
+    const { applyLoop, dataDir } = this.#options;
     const commitIndex = (await this.#options.commitIndex?.()) ?? 0;
-    const { appliedIndex } = host;
+    const { appliedIndex } = applyLoop;
     return ownStats({
       appliedIndex,
       commitIndex: Math.max(commitIndex, appliedIndex),
@@ -253,14 +256,14 @@ export class QueryCalls {
 
   /** Emits the remaining events of a graph that ended before its function here had caught up. Does nothing without a listener. */
   emitLastGraphEvents(run: ActiveRun, progress: RunProgress): void {
-    const { registry, settings, host, logger } = this.#options;
+    const { registry, settings, applyLoop, logger } = this.#options;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition?.input?.["~standard"].vendor !== GRAPH_VENDOR) return;
     if (settings.graphEvents === undefined || !hasGraphListener(settings.graphEvents)) return;
     const name = { workflowId: run.workflowId, runNumber: run.runNumber };
     const replay = async (): Promise<void> => {
-      await host.loaded();
-      const ended = foundRun(host.machine, name);
+      await applyLoop.loaded();
+      const ended = foundRun(applyLoop.machine, name);
       const events = await this.#eventsBeforeEnd(ended);
       if (this.#isClosed) return;
       const replayed = new ReplayedRun({
@@ -332,23 +335,23 @@ export class QueryCalls {
   async #ask(
     run: RunName,
     question: Question,
-    ask: (executor: RunExecutor) => Uint8Array,
+    read: (executor: RunExecutor) => Uint8Array,
   ): Promise<OwnAnswer> {
-    const { host, engine, scheduler } = this.#options;
+    const { applyLoop, engine, scheduler } = this.#options;
     for (;;) {
-      await host.loaded();
-      const found = foundRun(host.machine, run);
+      await applyLoop.loaded();
+      const found = foundRun(applyLoop.machine, run);
       if (question.follow === true && found.status === "continuedAsNew") {
         return { type: "answered", answer: QUERY_NEXT_RUN };
       }
-      if (found.status !== "running") return this.#queryEnded(found, ask);
-      const asked = await engine.query(found, ask).catch(async (error: unknown) => {
+      if (found.status !== "running") return this.#queryEnded(found, read);
+      const response = await engine.query(found, read).catch(async (error: unknown) => {
         await engine.afterTurn();
         throw error;
       });
       // An accepted update need not wait: its caller gets the result from the log.
-      if (question.type === "query" || asked.type === "unable") await engine.afterTurn();
-      if (asked.type !== "moved") return asked;
+      if (question.type === "query" || response.type === "unable") await engine.afterTurn();
+      if (response.type !== "moved") return response;
       // The change that moved the run may still be in progress in this macrotask.
       await new Promise<void>((resolve) => {
         scheduler.setImmediate(resolve);
@@ -356,12 +359,12 @@ export class QueryCalls {
     }
   }
 
-  async #queryEnded(run: RunView, ask: (executor: RunExecutor) => Uint8Array): Promise<OwnAnswer> {
+  async #queryEnded(run: RunView, read: (executor: RunExecutor) => Uint8Array): Promise<OwnAnswer> {
     const { registry } = this.#options;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition === undefined) return { type: "unable", blockedBy: null };
     const events = (): Promise<readonly RunEvent[]> => this.#eventsBeforeEnd(run);
-    return this.#endedRuns.query({ run: asActive(run), definition, events }, ask);
+    return this.#endedRuns.query({ run: asActive(run), definition, events }, read);
   }
 
   /** @throws {WorkflowNotFoundError} when the run is being deleted. */
@@ -403,7 +406,7 @@ type OthersAnswer =
 interface RemoteQueriesOptions {
   /** Id of this node, which is never queried through `link`. @defaultValue none: there are no other nodes */
   readonly nodeId?: string | undefined;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly scheduler: Scheduler;
   /** Null when there are no other nodes. */
   readonly link: LeaderLink | null;
@@ -430,9 +433,9 @@ class RemoteQueries {
     for (const [at, nodeId] of others.entries()) {
       // Split the time, so that an unresponsive node leaves some for the next ones.
       const shareMs = (): number => (deadline - scheduler.now()) / (others.length - at);
-      const asked = await this.#queryNode(nodeId, encoded, shareMs);
-      if (asked instanceof Error) failure = asked;
-      else if (asked !== null) return { type: "answered", answer: asked };
+      const response = await this.#queryNode(nodeId, encoded, shareMs);
+      if (response instanceof Error) failure = response;
+      else if (response !== null) return { type: "answered", answer: response };
     }
     return { type: "unable", failure };
   }
@@ -478,22 +481,21 @@ class RemoteQueries {
 
   /** Returns the other nodes that have published the run's definition, the leader first. */
   nodesWithDefinition({ workflowName: name, workflowVersion: version }: RunView): string[] {
-    const { host, nodeId: own } = this.#options;
-    const { members } = host.machine.members();
+    const { applyLoop, nodeId: own } = this.#options;
+    const { members } = applyLoop.machine.members();
     return members
       .filter(({ nodeId }) => {
-        const published = host.machine.published(nodeId)?.workflows ?? [];
+        const published = applyLoop.machine.published(nodeId)?.workflows ?? [];
         return nodeId !== own && isPublished(published, { name, version });
       })
       .toSorted((one, other) => {
-        const leads = ({ replicaId }: typeof one): boolean => replicaId === host.leaderReplicaId;
+        const leads = ({ replicaId }: typeof one): boolean =>
+          replicaId === applyLoop.leaderReplicaId;
         return Number(leads(other)) - Number(leads(one));
       })
       .map(({ nodeId }) => nodeId);
   }
 }
-
-// ---- wire format
 
 /** A query to one run. */
 interface QueryMessage extends RunName, Question {}

@@ -13,16 +13,16 @@ import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
-import type { RunStart } from "../../model/command.ts";
+import { parseOperationKey } from "../../model/base/operation-key.ts";
+import type { RunStart } from "../../model/commands/command.ts";
 import {
   type Command,
   INHERITED_CHILD_PREFIX,
   QUEUE_SLOT_KEY,
   type QueueEntry,
   START_KEY,
-} from "../../model/command.ts";
+} from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { parseOperationKey } from "../../model/operation-key.ts";
 import {
   type ListingScan,
   type ListingSource,
@@ -47,15 +47,15 @@ import {
   parseHistoryKey,
   type RunName,
   statusKey,
-} from "../../model/state-keys.ts";
-import type { StateRow } from "../../model/state-reader.ts";
-import { readRow, readValue } from "../../model/state-rows.ts";
+} from "../../model/state/state-keys.ts";
+import type { StateRow } from "../../model/state/state-reader.ts";
+import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMatch } from "../../util/search-text.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
 import { NeedsAttention } from "./needs-attention.ts";
 import { textMatcher } from "./text-search.ts";
@@ -73,7 +73,7 @@ export type EventVisitor = (event: RunEvent) => void;
 
 interface RunReaderOptions {
   readonly group: number;
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly runStatus: RunStatusReader;
   readonly scheduler: Scheduler;
   readonly leaderNodeId: () => string | null;
@@ -101,8 +101,8 @@ export class RunReader {
   }
 
   /** The applied state, for the reads that only the server makes. A snapshot replaces it, so it must not be kept across an `await`. */
-  get state(): Pick<StateHost, "machine" | "overlay"> {
-    return this.#options.host;
+  get state(): Pick<ApplyLoop, "machine" | "overlay"> {
+    return this.#options.applyLoop;
   }
 
   /** Returns why a run is blocked on this node; null if it is not. */
@@ -112,9 +112,9 @@ export class RunReader {
 
   /** Returns one event of a run; undefined if it has been deleted. */
   eventAt(run: RunView, seq: number): RunEvent | undefined {
-    const { host, group } = this.#options;
+    const { applyLoop, group } = this.#options;
     const row = run.isPacked ? (run.endSeq ?? 0) : seq;
-    return readValue(host.overlay, historyKey(run, row), (value) =>
+    return readValue(applyLoop.overlay, historyKey(run, row), (value) =>
       decodeRunEvents(row, value, { group, index: row }),
     )?.find((event) => event.seq === seq);
   }
@@ -127,9 +127,9 @@ export class RunReader {
   /** The last event of a run that has ended. */
   lastEvent(run: RunView): RunEvent {
     const { endSeq, workflowId, runNumber } = run;
-    const { host, group } = this.#options;
+    const { applyLoop, group } = this.#options;
     const seq = endSeq ?? 0;
-    const event = readValue(host.overlay, historyKey(run, seq), (row) =>
+    const event = readValue(applyLoop.overlay, historyKey(run, seq), (row) =>
       decodeLastEvent(seq, row, { group, index: seq }),
     );
     invariant(event !== undefined, () => `run ${runNumber} of ${workflowId} has no last event`);
@@ -138,12 +138,12 @@ export class RunReader {
 
   /** Returns how long a run that has just ended waited before it started executing, in ms. */
   waitMsAtEnd({ run, event }: RunEndedEffect): number {
-    return waitMsOf(run, event, this.#options.host.overlay);
+    return waitMsOf(run, event, this.#options.applyLoop.overlay);
   }
 
   /** The same for any run, up to `now` if it still waits; 0 if it has been removed. */
   waitMs({ workflowId, runNumber }: RunName, now: number): number {
-    const { machine, overlay } = this.#options.host;
+    const { machine, overlay } = this.#options.applyLoop;
     const run = machine.findRun(workflowId, runNumber);
     if (run === undefined) return 0;
     const active = run.status === "running" ? machine.activeRun(workflowId) : undefined;
@@ -157,12 +157,12 @@ export class RunReader {
    * @throws {WorkflowNotFoundError} when it has been deleted meanwhile.
    */
   async describe(found: RunView, visit?: EventVisitor): Promise<DescribedRun> {
-    const { runStatus, host } = this.#options;
+    const { runStatus, applyLoop } = this.#options;
     const { workflowId, runNumber } = found;
     const inspection = found.status === "running" ? await runStatus.inspect(found) : ENDED;
     // While the function was catching up, the run may have ended or the state may have been replaced.
-    await host.loaded();
-    const run = host.machine.findRun(workflowId, runNumber);
+    await applyLoop.loaded();
+    const run = applyLoop.machine.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
     const isRunning = run.status === "running";
     const variables = new Map<string, { payload: Uint8Array; count: number }>();
@@ -188,7 +188,7 @@ export class RunReader {
         waitingFor: isRunning ? inspection.waitingFor : null,
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
-      queue: queueEntryOf(host.machine.activeRun(workflowId), runNumber)?.queue ?? null,
+      queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
       variables: new Map([...variables].map(([name, { payload }]) => [name, payload])),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, initial?.attributes ?? null),
@@ -201,8 +201,8 @@ export class RunReader {
 
   /** Returns a run's status without hydrating it; null if it has been deleted. */
   statusSummary({ workflowId, runNumber }: RunName): RunStatusSummary | null {
-    const { runStatus, host } = this.#options;
-    const run = host.machine.findRun(workflowId, runNumber);
+    const { runStatus, applyLoop } = this.#options;
+    const run = applyLoop.machine.findRun(workflowId, runNumber);
     if (run === undefined) return null;
     const isRunning = run.status === "running";
     return {
@@ -214,12 +214,12 @@ export class RunReader {
 
   /** Returns a run by its number, or the newest one; undefined if there is none. */
   findRun(workflowId: string, runNumber?: number): RunView | undefined {
-    return this.#options.host.machine.findRun(workflowId, runNumber);
+    return this.#options.applyLoop.machine.findRun(workflowId, runNumber);
   }
 
   /** False when a later run has the same workflow id. */
   isNewest(run: RunName): boolean {
-    return this.#options.host.machine.isNewest(run);
+    return this.#options.applyLoop.machine.isNewest(run);
   }
 
   /** Returns the events of a run starting at `from`, as many as fit in one answer. */
@@ -244,7 +244,7 @@ export class RunReader {
       needsAttention: needed,
       isOver,
     });
-    const { machineTime } = this.#options.host.machine;
+    const { machineTime } = this.#options.applyLoop.machine;
     return { runs: runs.map((run) => this.#summary(run, needsAttention)), nextCursor, machineTime };
   }
 
@@ -255,7 +255,7 @@ export class RunReader {
     const add = (group: string): void => {
       counts.set(group, (counts.get(group) ?? 0) + 1);
     };
-    const { overlay } = this.#options.host;
+    const { overlay } = this.#options.applyLoop;
     const tallies = talliesOf(request);
     if (tallies === null) {
       const needsAttention = conditions.needsLook === true ? this.#needsAttention() : null;
@@ -285,7 +285,7 @@ export class RunReader {
   matcher(text: TextCondition): (name: RunName) => RunMatch | null {
     const matchOf = this.#textMatcher(text);
     return ({ workflowId, runNumber }) => {
-      const run = this.#options.host.machine.findRun(workflowId, runNumber);
+      const run = this.#options.applyLoop.machine.findRun(workflowId, runNumber);
       return run === undefined ? null : matchOf(run);
     };
   }
@@ -293,7 +293,7 @@ export class RunReader {
   #textMatcher(text: TextCondition): (run: RunView) => RunMatch | null {
     const attention = this.#needsAttention();
     return textMatcher<RunView>(text, {
-      attributesOf: (run) => attributesOf(this.#options.host.overlay, run),
+      attributesOf: (run) => attributesOf(this.#options.applyLoop.overlay, run),
       // A failed run keeps its error after it was repaired.
       errorOf: (run) =>
         attention.rootCauseOf(run, run.status === "failed" ? "failed" : attention.reasonOf(run)),
@@ -305,8 +305,8 @@ export class RunReader {
     needsAttention: NeedsAttention | null,
     { text, period }: RunConditions,
   ): ListingSource<RunView> {
-    const { host, scheduler } = this.#options;
-    const { machine, overlay } = host;
+    const { applyLoop, scheduler } = this.#options;
+    const { machine, overlay } = applyLoop;
     const matchOf = text === undefined ? null : this.#textMatcher(text);
     return {
       find: ({ workflowId, runNumber }) => {
@@ -327,8 +327,8 @@ export class RunReader {
       isOver,
     }: { readonly needsAttention: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
-    const { host, scheduler } = this.#options;
-    const { machine, overlay } = host;
+    const { applyLoop, scheduler } = this.#options;
+    const { machine, overlay } = applyLoop;
     this.#sliceStartedAt = scheduler.now();
     let next = search.next();
     while (next.done !== true) {
@@ -336,7 +336,7 @@ export class RunReader {
       const { range, limit } = scan;
       if (scan === PAUSE) {
         await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
-        await host.loaded();
+        await applyLoop.loaded();
         this.#sliceStartedAt = scheduler.now();
       }
       const known =
@@ -374,9 +374,9 @@ export class RunReader {
   }
 
   #needsAttention(): NeedsAttention {
-    const { host, runStatus } = this.#options;
+    const { applyLoop, runStatus } = this.#options;
     const lastCommand = (run: RunView): Command => this.lastCommand(run);
-    return new NeedsAttention({ machine: host.machine, runStatus, lastCommand });
+    return new NeedsAttention({ machine: applyLoop.machine, runStatus, lastCommand });
   }
 
   #summary(run: RunView, needsAttention: NeedsAttention): RunSummary {
@@ -409,7 +409,7 @@ export class RunReader {
 
   /** Returns the attributes of the start, with all later changes applied. */
   #attributes(run: RunView, initial: Uint8Array | null): Uint8Array | null {
-    const known = attributesOf(this.#options.host.overlay, run);
+    const known = attributesOf(this.#options.applyLoop.overlay, run);
     if (known.length === 0) return initial;
     const shown = new Map(
       Object.entries(initial === null ? {} : (decodeWithoutTypes(initial, "attributes") ?? {})),
@@ -424,7 +424,7 @@ export class RunReader {
 
   #dismissalOf(run: RunView): { at: number; reason: string } | null {
     if (run.dismissedAt === undefined) return null;
-    const reason = this.#options.host.overlay.get(dismissalKey(run)) ?? NO_VALUE;
+    const reason = this.#options.applyLoop.overlay.get(dismissalKey(run)) ?? NO_VALUE;
     return { at: run.dismissedAt, reason: Buffer.from(reason).toString() };
   }
 
@@ -432,8 +432,8 @@ export class RunReader {
   #pauseOf(run: RunView): { machineTime: number; reason: string | null } | null {
     const { pauseSeq: seq, status } = run;
     if (seq === null || status !== "running") return null;
-    const { host, group } = this.#options;
-    const event = readValue(host.overlay, historyKey(run, seq), (row) =>
+    const { applyLoop, group } = this.#options;
+    const event = readValue(applyLoop.overlay, historyKey(run, seq), (row) =>
       decodeLastEvent(seq, row, { group, index: seq }),
     );
     invariant(
@@ -449,10 +449,10 @@ export class RunReader {
     from: number,
     { limit, bytes = Infinity }: { readonly limit?: number; readonly bytes?: number } = {},
   ): AsyncGenerator<RunEvent[]> {
-    const { group, host } = this.#options;
+    const { group, applyLoop } = this.#options;
     const range = historyOf(run, { from, through: run.historyLength - 1 });
     let bytesLeft = bytes;
-    for await (const page of host.overlay.scan(range, { limit })) {
+    for await (const page of applyLoop.overlay.scan(range, { limit })) {
       const rows: StateRow[] = [];
       for (const row of page) {
         if (bytesLeft <= 0) break;
@@ -460,7 +460,7 @@ export class RunReader {
         bytesLeft -= row.value.length;
       }
       yield rows.flatMap((row) =>
-        readRow(host.overlay, row, ({ key, value }) => {
+        readRow(applyLoop.overlay, row, ({ key, value }) => {
           const { seq } = parseHistoryKey(key);
           const events = decodeRunEvents(seq, value, { group, index: seq });
           return events.filter((event) => event.seq >= from);
@@ -471,7 +471,7 @@ export class RunReader {
   }
 
   #pending(run: RunView, keys: readonly string[]): PendingOperation[] {
-    const { machine } = this.#options.host;
+    const { machine } = this.#options.applyLoop;
     const known = new Set(keys);
     // A run may have thousands of children, and their rows have nothing to add.
     const children = new Set<string>();

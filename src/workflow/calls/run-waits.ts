@@ -16,10 +16,10 @@ import type {
 import { RuntimeClosedError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { EngineListener } from "../cache/engine-options.ts";
 import { endingOf } from "../execution/run-ending.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
@@ -38,7 +38,7 @@ interface EndWait {
 type Follower = BoundedCall<void>;
 
 interface RunWaitsOptions {
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly reader: RunReader;
 }
 
@@ -50,8 +50,8 @@ export class RunWaits {
   /** Calls that wait for the next event of a run, or its end. */
   readonly #followers = new ChurnMap<string, Set<Follower>>();
 
-  constructor({ host, reader }: RunWaitsOptions) {
-    this.#options = { host, reader };
+  constructor({ applyLoop, reader }: RunWaitsOptions) {
+    this.#options = { applyLoop, reader };
   }
 
   /**
@@ -60,7 +60,7 @@ export class RunWaits {
    */
   awaitEnd(target: RunTarget, call: BoundedCall<RunEnding>): EndWait | null {
     const { workflowId, runNumber, follow = false } = target;
-    const { machine } = this.#options.host;
+    const { machine } = this.#options.applyLoop;
     const active = machine.activeRun(workflowId);
     const isActive = active !== undefined && (runNumber ?? active.runNumber) === active.runNumber;
     const run = isActive ? active : machine.targetRun(target);
@@ -111,7 +111,7 @@ export class RunWaits {
   forgotten(run: RunName): void {
     for (const wait of this.#takeWaits(run)) {
       // Another run may have its number by now. Only a later run of its chain is its continuation.
-      const { machine } = this.#options.host;
+      const { machine } = this.#options.applyLoop;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
       else wait.call.reject(new WorkflowNotFoundError(wait.run));
@@ -140,15 +140,15 @@ export class RunWaits {
 
   /** Subscribes to the run of a wait, or answers it. */
   #await(wait: EndWait): boolean {
-    const { host, reader } = this.#options;
+    const { applyLoop, reader } = this.#options;
     const { workflowId, runNumber } = wait.run;
-    if (host.machine.activeRun(workflowId)?.runNumber === runNumber) {
+    if (applyLoop.machine.activeRun(workflowId)?.runNumber === runNumber) {
       const others = this.#waiters.get(workflowId);
       if (others instanceof Set) others.add(wait);
       else this.#waiters.set(workflowId, others === undefined ? wait : new Set([others, wait]));
       return true;
     }
-    const found = host.machine.findRun(workflowId, runNumber);
+    const found = applyLoop.machine.findRun(workflowId, runNumber);
     if (found === undefined) return false;
     const ending = endingOf(found.status, reader.lastCommand(found));
     wait.call.resolve({ runNumber, ...ending });
@@ -163,7 +163,7 @@ export class RunWaits {
   }
 
   #awaitAgain(wait: EndWait): void {
-    const { machine } = this.#options.host;
+    const { machine } = this.#options.applyLoop;
     const found = machine.targetRun({ ...wait.run, follow: wait.follow });
     if (found !== undefined) {
       wait.run = { workflowId: found.workflowId, runNumber: found.runNumber };
@@ -203,12 +203,12 @@ function remove<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): v
 
 /** Dependencies of reads that wait for more data. */
 export interface FollowingDependencies {
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly scheduler: Scheduler;
   /** Makes a call that ends within its bounds. */
   readonly call: <T>(
     bounds: WaitBounds,
-    begin: (call: BoundedCall<T>) => CallHandler,
+    start: (call: BoundedCall<T>) => CallHandler,
   ) => Promise<T>;
   /** Runs `work` within the bounds. */
   readonly bounded: <T>(bounds: CallBounds, work: () => Promise<T>) => Promise<T>;
@@ -220,11 +220,11 @@ export async function readEvents(
   request: EventsRequest & { readonly bounds: ReadBounds },
   dependencies: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
 ): Promise<EventsAnswer> {
-  const { host, reader, scheduler, bounded } = dependencies;
+  const { applyLoop, reader, scheduler, bounded } = dependencies;
   const { bounds } = request;
   const from = scheduler.now();
-  await bounded(bounds, () => host.readable(bounds));
-  const run = foundRun(host.machine, target);
+  await bounded(bounds, () => applyLoop.readable(bounds));
+  const run = foundRun(applyLoop.machine, target);
   let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
   if (request.wait && run.status === "running" && run.historyLength <= request.from) {
     // Waits as long as the run lives, unless the caller aborts.
@@ -232,7 +232,7 @@ export async function readEvents(
     ({ timeoutMs } = bounds);
   }
   const { workflowId, runNumber } = run;
-  const found = foundRun(host.machine, { workflowId, runNumber });
+  const found = foundRun(applyLoop.machine, { workflowId, runNumber });
   return bounded({ ...bounds, timeoutMs }, () => reader.events(found, request.from));
 }
 

@@ -20,10 +20,7 @@ import {
 } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { type StreamedResult, streamsOf } from "../../machine/streams.ts";
-import { encodeCommand, type StreamWrite } from "../../model/command.ts";
-import type { RunName } from "../../model/state-keys.ts";
-import type { StateReader } from "../../model/state-reader.ts";
-import { readValue } from "../../model/state-rows.ts";
+import { encodeCommand, type StreamWrite } from "../../model/commands/command.ts";
 import {
   decodeStreamRow,
   STREAM_CODEC,
@@ -31,7 +28,10 @@ import {
   type StreamRowPart,
   streamKey,
   streamRowKey,
-} from "../../model/stream-commands.ts";
+} from "../../model/commands/stream-commands.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
+import { readValue } from "../../model/state/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -75,7 +75,7 @@ export class StreamCalls implements StreamSink {
   }
 
   async write(command: StreamWrite, abortSignal: AbortSignal): Promise<StreamedResult> {
-    const { host, proposals, propose } = this.#options;
+    const { applyLoop, proposals, propose } = this.#options;
     const bounds = { timeoutMs: undefined, abortSignal };
     const encoded = encodeCommand(command);
     for (;;) {
@@ -88,7 +88,7 @@ export class StreamCalls implements StreamSink {
           encode: () => encoded,
           request: null,
           name: `what step ${JSON.stringify(command.key)} has written`,
-          answer: () => host.machine.streamedResult(command),
+          answer: () => applyLoop.machine.streamedResult(command),
         });
       } catch (error) {
         const pauseMs = pauseAfter(error);
@@ -104,16 +104,16 @@ export class StreamCalls implements StreamSink {
     request: StreamRequest,
     bounds: ReadBounds,
   ): Promise<StreamAnswer> {
-    const { host, bounded } = this.#options;
+    const { applyLoop, bounded } = this.#options;
     const { name, wait } = request;
-    await bounded(bounds, () => host.readable(bounds));
-    const run = foundRun(host.machine, target);
+    await bounded(bounds, () => applyLoop.readable(bounds));
+    const run = foundRun(applyLoop.machine, target);
     const answer = this.#read(run, request);
     if (!wait || answer.isLast || answer.parts.length > 0) return answer;
     await this.#waitForMore(run, name, bounds.abortSignal);
-    await bounded(bounds, () => host.loaded());
+    await bounded(bounds, () => applyLoop.loaded());
     const { workflowId, runNumber } = run;
-    return this.#read(foundRun(host.machine, { workflowId, runNumber }), request);
+    return this.#read(foundRun(applyLoop.machine, { workflowId, runNumber }), request);
   }
 
   /**
@@ -122,7 +122,7 @@ export class StreamCalls implements StreamSink {
    */
   #read(run: RunView, { name, from }: Pick<StreamRequest, "name" | "from">): StreamAnswer {
     const { workflowId, runNumber, runId, status } = run;
-    const { overlay } = this.#options.host;
+    const { overlay } = this.#options.applyLoop;
     const streams = streamsOf(overlay, run);
     if (streams?.isGoing === true) throw new WorkflowNotFoundError({ workflowId, runNumber });
     const known = streams && readValue(overlay, streamKey(run, name), STREAM_CODEC.decode);

@@ -1,6 +1,7 @@
 /** Finds plain text in a run. There is no index for it, so a search examines runs one by one. */
-import type { Attribute } from "../../model/attribute.ts";
+
 import type { ListedRun, TextCondition } from "../../model/run-query.ts";
+import type { Attribute } from "../../model/state/attribute.ts";
 import { excerptOf, patternOf, type RunMatch } from "../../util/search-text.ts";
 
 /** Reads the parts of a run that are values. */

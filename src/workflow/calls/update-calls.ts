@@ -16,15 +16,15 @@ import {
   type Outcome,
   type Update,
   type UpdateCompleted,
-} from "../../model/command.ts";
+} from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { StateHost } from "../apply/state-host.ts";
-import type { Question } from "../execution/queries.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { Question } from "../execution/context/queries.ts";
 import type { BoundedCall } from "./bounded-call.ts";
 import type { Forwarded } from "./leader-link.ts";
 import type { RunReader } from "./run-reader.ts";
@@ -42,24 +42,24 @@ interface Wait {
 
 /** The waits for update results in one group. */
 export class UpdateCalls {
-  readonly #options: { readonly host: StateHost; readonly reader: RunReader };
+  readonly #options: { readonly applyLoop: ApplyLoop; readonly reader: RunReader };
   /** By workflow id and request id. */
   readonly #waits = new ChurnMap<string, Set<Wait>>();
 
-  constructor(options: { readonly host: StateHost; readonly reader: RunReader }) {
+  constructor(options: { readonly applyLoop: ApplyLoop; readonly reader: RunReader }) {
     this.#options = options;
   }
 
   /** Settles a call, now or when the result is committed. Returns false if this node knows no such update. */
   await(update: AwaitedUpdate, call: BoundedCall<Outcome>): boolean {
-    const { host } = this.#options;
-    const record = host.machine.updateRequest(update);
+    const { applyLoop } = this.#options;
+    const record = applyLoop.machine.updateRequest(update);
     if (record === undefined) return false;
     const run = { workflowId: update.workflowId, runNumber: record.runNumber };
     const { answerSeq } = record;
     if (answerSeq !== undefined) {
       this.#read(run, answerSeq).then(call.resolve.bind(call), call.reject.bind(call));
-    } else if (host.machine.findRun(run.workflowId, run.runNumber)?.status === "running") {
+    } else if (applyLoop.machine.findRun(run.workflowId, run.runNumber)?.status === "running") {
       this.#add({ update, call });
     } else call.reject(endedWithoutResult(update));
     return true;
@@ -108,8 +108,8 @@ export class UpdateCalls {
   }
 
   async #read(run: RunName, seq: number): Promise<Outcome> {
-    const { host, reader } = this.#options;
-    const view = host.machine.findRun(run.workflowId, run.runNumber);
+    const { applyLoop, reader } = this.#options;
+    const view = applyLoop.machine.findRun(run.workflowId, run.runNumber);
     const command = view && (await reader.events(view, seq)).events[0]?.command;
     invariant(command?.type === "UpdateCompleted", () => `event ${seq} is not an update result`);
     return command.outcome;
@@ -128,11 +128,6 @@ function endedWithoutResult({ workflowId, name }: AwaitedUpdate): RunEndedError 
   return new RunEndedError({ workflowId, call, status: "ended without it" });
 }
 
-// UpdateGate queues updates on the leader until their validators can see the updates before them.
-//
-// Invariant: of two updates with validators for one workflow id, the second is validated only after the function has consumed the first.
-// So two conflicting updates cannot both be accepted.
-
 /** Validation timeout in ms. After it the update is retried, at the current leader. */
 const VALIDATION_MS = 5000;
 /** A number that no run has. */
@@ -146,13 +141,18 @@ interface Passed {
 }
 
 export interface UpdateGateOptions {
-  readonly host: StateHost;
+  readonly applyLoop: ApplyLoop;
   readonly scheduler: Scheduler;
   /** Queries the function of a run, on any node that can answer. */
   readonly query: (run: RunView, question: Question, timeoutMs: number) => Promise<Uint8Array>;
 }
 
-/** The leader's queues of updates, by workflow id. */
+/**
+ * UpdateGate queues updates on the leader until their validators can see the updates before them.
+ *
+ * Invariant: of two updates with validators for one workflow id, the second is validated only after the function has consumed the first.
+ * So two conflicting updates cannot both be accepted.
+ */
 export class UpdateGate {
   readonly #options: UpdateGateOptions;
   /** The tail of each queue. It resolves when the next update may enter. */
@@ -198,26 +198,26 @@ export class UpdateGate {
 
   /** Validates an update; rejects if it is refused. Null if no node answered, or the run is not ready. */
   async #validated(update: Update): Promise<Passed | null> {
-    const { host, query } = this.#options;
+    const { applyLoop, query } = this.#options;
     try {
-      await host.caughtUp();
+      await applyLoop.caughtUp();
     } catch {
       return null;
     }
     const { name, payload: input } = update;
-    const run = host.machine.targetRun(update);
+    const run = applyLoop.machine.targetRun(update);
     const isOther = update.workflowName !== undefined && update.workflowName !== run?.workflowName;
     // The state machine refuses these itself. A run that starts meanwhile must not get the update.
     if (run?.status !== "running" || isOther) {
       return { isFree: true, changes: { runNumber: run?.runNumber ?? NO_RUN, follow: undefined } };
     }
     // It answers a repeat too. A refused update may be sent again with its id.
-    const first = host.machine.requestResult(update);
+    const first = applyLoop.machine.requestResult(update);
     if (first?.type === "call" && (first.outcome === "done" || update.keepId !== true)) {
       return { isFree: true };
     }
-    const asked = query(run, { type: "validation", name, input }, VALIDATION_MS);
-    const answer = await this.#withTimeout(asked);
+    const response = query(run, { type: "validation", name, input }, VALIDATION_MS);
+    const answer = await this.#withTimeout(response);
     if (answer === null || answer.length === 0) return null;
     const decoded = decodePayload(answer, "the answer of a validator");
     const [found, payload] = (Array.isArray(decoded) ? decoded : [decoded]) as [
@@ -230,13 +230,13 @@ export class UpdateGate {
   }
 
   /** Resolves with null on timeout, or if no node has the definition yet. */
-  async #withTimeout(asked: Promise<Uint8Array>): Promise<Uint8Array | null> {
+  async #withTimeout(response: Promise<Uint8Array>): Promise<Uint8Array | null> {
     const { scheduler } = this.#options;
     return new Promise((resolve, reject) => {
       const timer = scheduler.setTimeout(() => {
         resolve(null);
       }, VALIDATION_MS);
-      asked
+      response
         .then(resolve, (error: unknown) => {
           if (error instanceof WorkflowNotRegisteredError) resolve(null);
           else reject(error);

@@ -14,15 +14,15 @@ import {
   START_KEY,
   TIMEOUT_KEY,
   type Update,
-} from "../../model/command.ts";
+} from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { InvariantError, unreachable } from "../../util/assert.ts";
+import { deliverMessage } from "./context/waits.ts";
 import type { RunExecutor } from "./executor.ts";
-import { type FunctionCall, NO_MORE_SIGNALS_KEY } from "./function-call.ts";
+import { type FunctionExecution, NO_MORE_SIGNALS_KEY } from "./function-execution.ts";
 import type { Operation } from "./operation.ts";
 import { isPatchKey } from "./patches.ts";
 import type { RunInspector } from "./run-inspector.ts";
-import { deliverMessage } from "./waits.ts";
 
 /** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
 const CUT_AT = 1024;
@@ -119,12 +119,12 @@ type KeyedCommand = Extract<
 /** Delivers the events of one run, each in a turn of its own. */
 export class Delivery {
   readonly #executor: RunExecutor;
-  readonly #call: FunctionCall;
+  readonly #call: FunctionExecution;
   readonly #inspector: RunInspector;
   /** Seq of the last signal, update or cancel. */
   #lastSent = -1;
 
-  constructor(executor: RunExecutor, parts: { call: FunctionCall; inspector: RunInspector }) {
+  constructor(executor: RunExecutor, parts: { call: FunctionExecution; inspector: RunInspector }) {
     this.#executor = executor;
     this.#call = parts.call;
     this.#inspector = parts.inspector;

@@ -9,7 +9,7 @@ import type { RunEvent } from "../../model/history-event.ts";
 import { type Logger, silentLogger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { RunExecutor } from "./executor.ts";
-import type { ExecutorHost, ExecutorSettings } from "./executor-host.ts";
+import type { ExecutorOwner, ExecutorSettings } from "./executor-owner.ts";
 import type { RegisteredWorkflow } from "./registry.ts";
 import { watchRejections } from "./rejection-watch.ts";
 import { isRunEnding } from "./run-ending.ts";
@@ -104,10 +104,10 @@ export class EndedRuns {
   }
 
   async #replay({ run, definition, events }: EndedRun): Promise<ReplayedRun> {
-    const given = await events();
+    const input = await events();
     const replay = new ReplayedRun({ ...this.#options, run, definition });
     try {
-      await replay.feed(given);
+      await replay.feed(input);
       await replay.runToEnd();
     } catch (error) {
       if (replay.executor.blockedBy === null) {
@@ -188,7 +188,7 @@ const TURN_BUDGET_MS = 5;
  * Feeds a recorded history to a workflow function, in its own executor. No step runs and nothing is written. Used to check old histories
  * and to query ended runs.
  */
-export class ReplayedRun implements ExecutorHost {
+export class ReplayedRun implements ExecutorOwner {
   readonly settings: ExecutorSettings;
   readonly executor: RunExecutor;
   /** Values that differ from the committed ones, if `settings` enables the comparison. */
@@ -215,7 +215,7 @@ export class ReplayedRun implements ExecutorHost {
       },
     });
     const { fn, steps } = definition;
-    this.executor = new RunExecutor({ run, runId: run.runId, progress, fn, steps, host: this });
+    this.executor = new RunExecutor({ run, runId: run.runId, progress, fn, steps, owner: this });
     // Ignore unhandled rejections: the original execution reported them.
     this.#stopWatching = watchRejections(() => this.#turns.current === this.executor);
   }
@@ -224,9 +224,9 @@ export class ReplayedRun implements ExecutorHost {
    * Feeds events, which must continue the previous ones. Resolves when the function has consumed them; rejects if the run is blocked. An
    * ending event and anything after it are skipped.
    */
-  feed(given: readonly RunEvent[]): Promise<void> {
-    const end = given.findIndex(({ command }) => isRunEnding(command));
-    const events = end < 0 ? given : given.slice(0, end);
+  feed(batch: readonly RunEvent[]): Promise<void> {
+    const end = batch.findIndex(({ command }) => isRunEnding(command));
+    const events = end < 0 ? batch : batch.slice(0, end);
     const last = events.at(-1);
     if (last === undefined) return Promise.resolve();
     this.#through = last.seq;

@@ -12,28 +12,35 @@
 import { ContextMisuseError, SagaFailedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
-import type { Command } from "../../model/command.ts";
+import type { Command } from "../../model/commands/command.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
 import { CheckpointQueue, Delivery } from "./checkpoint-queue.ts";
 import { RunCleanUp } from "./clean-up.ts";
+import { GraphSupport } from "./context/graph-support.ts";
+import { Queries } from "./context/queries.ts";
 import {
-  type ExecutorHost,
+  Conditions,
+  type EvaluatedCondition,
+  evaluatePredicate,
+  type PredicateAnswer,
+  settleEvaluated,
+} from "./context/waits.ts";
+import {
   type ExecutorOptions,
+  type ExecutorOwner,
   type ExecutorSettings,
   type ExecutorState,
   intercepted,
-} from "./executor-host.ts";
+} from "./executor-owner.ts";
 import type { ForkMemory } from "./fork-memory.ts";
-import { FunctionCall, type RunMetadata } from "./function-call.ts";
-import { GraphHost } from "./graph-host.ts";
+import { FunctionExecution, type RunMetadata } from "./function-execution.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
 import { isPatchKey, Patches } from "./patches.ts";
 import { hasListener, isUnused, suppressUnhandled, trackListeners } from "./promise-listeners.ts";
-import { Queries } from "./queries.ts";
 import { Continuation, type FunctionEnding } from "./run-ending.ts";
 import { RunInspector } from "./run-inspector.ts";
 import type { RunProgress } from "./run-progress.ts";
@@ -41,21 +48,14 @@ import type { Scope } from "./scope.ts";
 import { Signals } from "./signals.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { TurnTaker } from "./turn-queue.ts";
-import {
-  Conditions,
-  type EvaluatedCondition,
-  evaluatePredicate,
-  type PredicateAnswer,
-  settleEvaluated,
-} from "./waits.ts";
 
 export type {
-  ExecutorHost,
+  ExecutorOwner,
   ExecutorSettings,
   ExecutorState,
   RunWarning,
   TurnWork,
-} from "./executor-host.ts";
+} from "./executor-owner.ts";
 
 const NO_RECORDS: ReadonlySet<Operation> = new Set();
 
@@ -71,9 +71,9 @@ export class RunExecutor implements TurnTaker {
   readonly continuation: Continuation = new Continuation(this);
   readonly progress: RunProgress;
   readonly lead: DispatchNotes = new DispatchNotes();
-  readonly #host: ExecutorHost;
+  readonly #owner: ExecutorOwner;
   readonly #queue = new CheckpointQueue();
-  readonly call: FunctionCall;
+  readonly call: FunctionExecution;
   readonly #inspector: RunInspector;
   readonly #delivery: Delivery;
   // Created on first use: most runs need none of them.
@@ -107,16 +107,16 @@ export class RunExecutor implements TurnTaker {
   /** `isLive` when the executor was dropped. Its steps may still run, and log. */
   #wasLive: boolean | null = null;
 
-  constructor({ run, runId, progress, fn, host, steps }: ExecutorOptions) {
+  constructor({ run, runId, progress, fn, owner, steps }: ExecutorOptions) {
     this.progress = progress;
     this.run = run;
     this.runId = runId;
-    this.settings = host.settings;
+    this.settings = owner.settings;
     this.steps = steps;
-    this.call = new FunctionCall(this, { fn, root: this.operations.root });
+    this.call = new FunctionExecution(this, { fn, root: this.operations.root });
     this.signals = new Signals(this.call);
-    this.#host = host;
-    this.#inspector = new RunInspector(this, host);
+    this.#owner = owner;
+    this.#inspector = new RunInspector(this, owner);
     this.#delivery = new Delivery(this, { call: this.call, inspector: this.#inspector });
   }
 
@@ -137,7 +137,7 @@ export class RunExecutor implements TurnTaker {
   }
 
   get patches(): Patches {
-    return (this.#patches ??= new Patches(this, this.#host));
+    return (this.#patches ??= new Patches(this, this.#owner));
   }
 
   /** Machine time in ms of the last event consumed. */
@@ -157,7 +157,7 @@ export class RunExecutor implements TurnTaker {
 
   /** Logs only while the run is live. */
   get logger(): Logger {
-    this.#logger ??= new LiveLogger(this.#host.loggerOf(this), () => this.isLive);
+    this.#logger ??= new LiveLogger(this.#owner.loggerOf(this), () => this.isLive);
     return this.#logger;
   }
 
@@ -259,7 +259,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#state !== "idle" || !this.patches.isOpen) return false;
     this.#hasAllEvents = true;
     this.#state = "ready";
-    this.#host.ready(this);
+    this.#owner.ready(this);
     return true;
   }
 
@@ -270,7 +270,7 @@ export class RunExecutor implements TurnTaker {
     if (!patches.isOpen || this.call.rules < 2 || this.isHeld) return patches.unrecorded;
     if (this.#state === "idle") {
       this.#state = "ready";
-      this.#host.ready(this);
+      this.#owner.ready(this);
     }
     return null;
   }
@@ -325,7 +325,7 @@ export class RunExecutor implements TurnTaker {
 
   /** Called when the turn has drained: evaluates conditions and reports new operations to the host. */
   drained(): void {
-    if (this.#state === "waitingForKey") this.#host.waitsForKey(this);
+    if (this.#state === "waitingForKey") this.#owner.waitsForKey(this);
     if (this.#state !== "turn") return;
     this.#state = "evaluating";
     this.#evaluated = this.#conditions?.evaluate() ?? null;
@@ -334,7 +334,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#evaluated === null && this.fork !== null) this.#kept = this.fork.take();
     if (this.#evaluated !== null || this.#kept !== null) {
       this.#state = "ready";
-      this.#host.ready(this);
+      this.#owner.ready(this);
       return;
     }
     this.#state = "idle";
@@ -347,7 +347,7 @@ export class RunExecutor implements TurnTaker {
     const created = this.consumedThrough > this.#cancelSeq ? taken : this.#aroundCancel(taken);
     const released = this.operations.takeReleased();
     const stopped = this.operations.takeStopped();
-    this.#host.drained(this, { created, released, stopped });
+    this.#owner.drained(this, { created, released, stopped });
     if (this.#queue.length > 0) this.#wake();
   }
 
@@ -368,18 +368,18 @@ export class RunExecutor implements TurnTaker {
 
   /** Called when a listener on one of the function's abort signals throws. */
   listenerFailed(error: unknown): void {
-    this.#host.warned(this, { message: "an abort listener threw", error });
+    this.#owner.warned(this, { message: "an abort listener threw", error });
   }
 
   /** Called before the function of a run with a trace context is called. */
   traced(trace: string): void {
-    this.#host.traced?.(this, trace);
+    this.#owner.traced?.(this, trace);
   }
 
   /** Sets the metadata for the run's function and its steps. */
   setMetadata(metadata: RunMetadata): void {
     this.call.metadata = metadata;
-    this.#host.metadataSet?.(this, metadata);
+    this.#owner.metadataSet?.(this, metadata);
   }
 
   /** Called when a Resume is consumed. */
@@ -412,7 +412,7 @@ export class RunExecutor implements TurnTaker {
     }
     this.#state = "waitingForKey";
     const waiting = this.consumedThrough;
-    this.#host.delay(() => {
+    this.#owner.delay(() => {
       if (this.#halted || this.consumedThrough !== waiting) return;
       this.block(this.#inspector.divergence(event.seq, key));
     }, this.settings.foreignAwaitMs);
@@ -430,7 +430,7 @@ export class RunExecutor implements TurnTaker {
       this.#inspector.recordCall(this.enter);
       return;
     }
-    const where = outsideOfTurn(this, this.#host, this.#closedStatus);
+    const where = outsideOfTurn(this, this.#owner, this.#closedStatus);
     if (where !== null) throw new ContextMisuseError({ call, where });
   }
 
@@ -445,7 +445,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#halted) return false;
     if (this.#state !== "idle" && this.#state !== "waitingForKey") return true;
     const before = this.#state;
-    this.#host.delay(() => {
+    this.#owner.delay(() => {
       if (this.#state !== before) return;
       this.#state = "turn";
       this.drained();
@@ -464,11 +464,11 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** Calls a user function between turns. It may use only the time from the context, so it changes nothing. */
-  callBetweenTurns<T>(ask: () => T): T {
+  callBetweenTurns<T>(read: () => T): T {
     const before = this.#state;
     this.#state = "querying";
     try {
-      return detached(ask);
+      return detached(read);
     } finally {
       // The function may have caused its own run to be dropped.
       if (!this.#halted) this.#state = before;
@@ -523,15 +523,15 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** Creates the host for the interpreter of a graph. */
-  graphHost(): GraphHost {
-    return new GraphHost(this);
+  graphHost(): GraphSupport {
+    return new GraphSupport(this);
   }
 
   /** Offers pending operations to the dispatcher again: after this turn, or after `delayMs` if none is in progress. */
   offerAgain(operations: Iterable<Operation>, delayMs = 0): void {
     for (const operation of operations) this.operations.offer(operation);
     if (this.#state === "turn") return;
-    this.#host.delay(() => {
+    this.#owner.delay(() => {
       if (this.#state !== "idle") return;
       this.#state = "turn";
       this.drained();
@@ -550,7 +550,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#halted) return;
     this.#blockedBy = error;
     this.#halt("blocked");
-    this.#host.blocked(this, error);
+    this.#owner.blocked(this, error);
   }
 
   // ---- private
@@ -563,7 +563,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#state !== "idle" && this.#state !== "waitingForKey") return;
     if (this.#queue.length === 0 || this.isHeld) return;
     this.#state = "ready";
-    this.#host.ready(this);
+    this.#owner.ready(this);
   }
 
   #onNonDurableAwait(): void {
@@ -604,11 +604,11 @@ class DispatchNotes {
  */
 function outsideOfTurn(
   executor: RunExecutor,
-  host: ExecutorHost,
+  owner: ExecutorOwner,
   closedStatus: string | null,
 ): string | null {
   const { state } = executor;
-  const isInStep = host.hasClosures(executor);
+  const isInStep = owner.hasClosures(executor);
   // Calls of a dropped function are ignored, but one of its steps may still be running.
   if (state === "dropped" && !isInStep) return null;
   if (state === "evaluating") return "inside the predicate of a condition";

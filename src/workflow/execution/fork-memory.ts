@@ -8,9 +8,9 @@
  * Invariant: held outcomes whose operations exist are delivered in the order of the history.
  */
 import { CancelledError } from "../../errors/index.ts";
-import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/command.ts";
+import { compensatedSaga, pathsAround } from "../../model/base/operation-key.ts";
+import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { compensatedSaga, pathsAround } from "../../model/operation-key.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { OperationOptions } from "./operation.ts";
 import type { Scope } from "./scope.ts";

@@ -1,6 +1,6 @@
 /** The pending operations of one run on this node, and what a cancellation does to them. */
 import type { StandardSchemaV1 } from "../../api/standard-schema.ts";
-import { isPromiseKey } from "../../model/operation-key.ts";
+import { isPromiseKey } from "../../model/base/operation-key.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunCleanUp } from "./clean-up.ts";
@@ -123,8 +123,8 @@ export class OperationTable {
   }
 
   /** Cancels several scopes in one pass over the operations. */
-  cancelAll(given: readonly Scope[], error: Error): void {
-    const scopes = new Set(given.flatMap((scope) => scope.cancel(error)));
+  cancelAll(batch: readonly Scope[], error: Error): void {
+    const scopes = new Set(batch.flatMap((scope) => scope.cancel(error)));
     if (scopes.size === 0) return;
     for (const operation of this.#pending.values()) {
       const { cancelledBy } = operation.scope;

@@ -16,6 +16,7 @@ import {
 } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView, TargetRun } from "../../machine/run-view.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
 import type {
   AttributesSet,
   ChildEnded,
@@ -25,12 +26,11 @@ import type {
   Sent,
   SentCall,
   TimerSet,
-} from "../../model/command.ts";
+} from "../../model/commands/command.ts";
 import { errorOf, isInstance } from "../../model/failure.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
-import type { RunName } from "../../model/state-keys.ts";
-import type { RowSource } from "../../model/state-rows.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { RowSource } from "../../model/state/state-rows.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
@@ -72,7 +72,7 @@ export interface StepSettings {
 }
 
 /** What the leader needs to make a call to another run. */
-export interface SendHost {
+export interface SendOwner {
   /** Rows of the group. */
   readonly state: RowSource;
   readonly payloadBytesMax: number;
@@ -93,7 +93,7 @@ export interface SendHost {
 export interface SendOrigin {
   readonly run: ActiveRun;
   readonly key: string;
-  readonly host: SendHost;
+  readonly owner: SendOwner;
   /** The command level that all members support. */
   readonly knownLevel: number;
 }
@@ -207,7 +207,7 @@ export class Operation {
   readonly promise: Promise<unknown>;
   /** Set for a step whose scope is cancelled or whose saga has failed. It stays pending until the leader records how it ended. */
   stoppedBy: Error | null = null;
-  /** Returns true while this node must not start the step; null for most. See `GraphHost.hold`. */
+  /** Returns true while this node must not start the step; null for most. See `GraphSupport.hold`. */
   isHeld: (() => boolean) | null = null;
   readonly #hooks: OperationHooks | undefined;
   readonly #resolve: (value: unknown) => void;

@@ -8,12 +8,13 @@
  * The record also names an operation that followed the marker. Code that does not ask for the marker must have created it: then the marker
  * has been removed. Otherwise the code is older than the marker.
  */
-import type { Outcome } from "../../model/command.ts";
+
+import { operationKey } from "../../model/base/operation-key.ts";
+import type { Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { operationKey } from "../../model/operation-key.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { ExecutorHost } from "./executor-host.ts";
+import type { ExecutorOwner } from "./executor-owner.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 
 const PREFIX = "patch:";
@@ -29,7 +30,7 @@ export function isPatchKey(key: string): boolean {
 /** The markers of one run on this node. */
 export class Patches {
   readonly #executor: RunExecutor;
-  readonly #host: ExecutorHost;
+  readonly #owner: ExecutorOwner;
   /** By key. */
   readonly #answers = new Map<string, boolean>();
   readonly #open = new Map<string, Operation>();
@@ -38,9 +39,9 @@ export class Patches {
   /** Key of the operation that the function created last, apart from markers. */
   #lastKey: string | null = null;
 
-  constructor(executor: RunExecutor, host: ExecutorHost) {
+  constructor(executor: RunExecutor, owner: ExecutorOwner) {
     this.#executor = executor;
-    this.#host = host;
+    this.#owner = owner;
   }
 
   /** True while the function waits for an answer. */
@@ -54,8 +55,8 @@ export class Patches {
     const key = operationKey("", { kind: "patch", name: id, count: null });
     const known = this.#answers.get(key);
     if (known !== undefined) return executor.trackListeners(Promise.resolve(known));
-    const asked = this.#open.get(key);
-    if (asked !== undefined) return asked.promise as Promise<boolean>;
+    const request = this.#open.get(key);
+    if (request !== undefined) return request.promise as Promise<boolean>;
     const operation = this.#create({
       key,
       name: id,
@@ -81,7 +82,7 @@ export class Patches {
     // The leader records the answers of one turn together, so this one may be next.
     if (head?.command.type === "Checkpoint" && isPatchKey(head.command.key)) return false;
     const isPast = executor.findAhead((one) => this.#isOfOldBranch(one)) !== undefined;
-    const decided = isPast ? null : (this.#host.decidePatch?.(executor, key) ?? null);
+    const decided = isPast ? null : (this.#owner.decidePatch?.(executor, key) ?? null);
     if (decided === null) return head !== undefined && this.#resolve(marker, false);
     this.#resolve(marker, decided);
     const before = this.#newestKey();
@@ -104,14 +105,14 @@ export class Patches {
   learn(key: string, outcome: Outcome): string | null {
     const executor = this.#executor;
     const answer = answerOf(key, outcome);
-    const given = this.#answers.get(key);
+    const input = this.#answers.get(key);
     const isPatched = this.#answer(key, answer !== false);
     if (executor.call.rules < 2) return null;
     if (isPatched !== (answer !== false)) {
-      this.#host.answeredWrongly?.(executor);
+      this.#owner.answeredWrongly?.(executor);
       return key;
     }
-    if (given !== undefined || this.isOpen || typeof answer === "boolean") return null;
+    if (input !== undefined || this.isOpen || typeof answer === "boolean") return null;
     return executor.operations.isCreated(answer.next) ? null : answer.next;
   }
 

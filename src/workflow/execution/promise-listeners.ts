@@ -87,7 +87,7 @@ let isInside = false;
 
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const nativeThen: Promise<unknown>["then"] = Promise.prototype.then;
-type Reaction = ((given: unknown) => unknown) | null | undefined;
+type Reaction = ((input: unknown) => unknown) | null | undefined;
 
 /** Starts tracking the listeners of a promise, and returns it. Earlier listeners are not seen. With `followsThen`, a callback of `then` is
  * no listener once the promise that `then` returned has lost its race. */
@@ -186,7 +186,7 @@ function noted(reaction: Reaction, function_: NativeCallback | undefined): React
 const ANONYMOUS_NATIVE = "function () { [native code] }";
 
 /** Native callbacks have no name, unlike functions made by `bind`. */
-function isNativeCallback(reaction: Reaction): reaction is (given: unknown) => unknown {
+function isNativeCallback(reaction: Reaction): reaction is (input: unknown) => unknown {
   return (
     typeof reaction === "function" &&
     reaction.name === "" &&

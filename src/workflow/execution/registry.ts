@@ -11,8 +11,8 @@ import {
   PUBLISHED_BYTES_MAX,
   type PublishedWorkflow,
   publishedBytesOf,
-} from "../../model/published.ts";
-import type { QueueLimits } from "../../model/queue-commands.ts";
+} from "../../model/commands/published.ts";
+import type { QueueLimits } from "../../model/commands/queue-commands.ts";
 import { type Logger, silentLogger } from "../../util/logger.ts";
 import { checkStepOptions, StepOptionsReader } from "./step-options.ts";
 

@@ -11,6 +11,8 @@ import {
   SagaFailedError,
   WorkflowContinuedError,
 } from "../../errors/index.ts";
+import { historyLimitStatus } from "../../model/base/limits.ts";
+import type { RunStatusName } from "../../model/base/names.ts";
 import type {
   Command,
   Outcome,
@@ -21,20 +23,18 @@ import type {
   SeqRange,
   Signal,
   Update,
-} from "../../model/command.ts";
+} from "../../model/commands/command.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
-import type { RunStatusName } from "../../model/history-event.ts";
-import { historyLimitStatus } from "../../model/limits.ts";
 import { encodeChecked } from "../../model/values/payload-codec.ts";
 import { InvariantError } from "../../util/assert.ts";
-import { notedForAgents } from "./agent-host.ts";
+import { notedForAgents } from "./context/agent-support.ts";
+import { checkBoolean } from "./context/scope-operations.ts";
+import { deliverMessage } from "./context/waits.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
 import { hasListener, suppressUnhandled } from "./promise-listeners.ts";
 import { handlersAround, type Scope } from "./scope.ts";
-import { booleanOf } from "./scope-calls.ts";
 import type { EventPosition } from "./signals.ts";
-import { deliverMessage } from "./waits.ts";
 
 /** The command that ends a run. */
 export type RunEndingCommand = RunComplete | RunFail;
@@ -237,7 +237,7 @@ export class Continuation {
     if (handlersAround(scope) > 0) {
       throw new ContextMisuseError({ call: "ctx.continueAsNew()", where: "inside a handler" });
     }
-    const { version = run.workflowVersion, validates } = choicesOf(options);
+    const { version = run.workflowVersion, validates } = checkContinueOptions(options);
     const cancelledBy = operations.root.cancelledBy ?? scope.cancelledBy;
     if (cancelledBy !== null) return suppressUnhandled(Promise.reject(cancelledBy));
     return suppressUnhandled(Promise.reject(this.#setNext({ input, version, validates })));
@@ -366,7 +366,7 @@ export class Continuation {
   }
 }
 
-function choicesOf(options: ContinueAsNewOptions | undefined): {
+function checkContinueOptions(options: ContinueAsNewOptions | undefined): {
   version: number | undefined;
   validates: boolean;
 } {
@@ -375,5 +375,5 @@ function choicesOf(options: ContinueAsNewOptions | undefined): {
     known,
   });
   if (version !== undefined) checkVersion(version, "ctx.continueAsNew.version");
-  return { version, validates: booleanOf(validate, "ctx.continueAsNew.validate") };
+  return { version, validates: checkBoolean(validate, "ctx.continueAsNew.validate") };
 }

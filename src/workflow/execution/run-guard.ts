@@ -2,7 +2,7 @@
  * RunGuard protects a node from runs that take it down. It is notified of every turn, so that a turn that never returns is detected from
  * outside, and it knows which runs are suspected of having crashed the node before.
  */
-import type { RunName } from "../../model/state-keys.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 
 /** The owner of a turn, as the guard sees it. */
 export interface WatchedTurns {
@@ -29,7 +29,7 @@ export interface RunGuard {
    * True if the last unclean exit happened while this run was hydrating. That may be a coincidence, so the run is hydrated last to find
    * out.
    */
-  isAccused(run: RunName): boolean;
+  isBlamed(run: RunName): boolean;
   /** Records the run that is being hydrated; null when all are. Once it returns, the record survives a crash of the process. */
   hydrating(run: RunName | null): void;
 }
@@ -41,6 +41,6 @@ export const noGuard: RunGuard = {
   suspicionOf: () => null,
   clearSuspicion: () => {},
   isRecovering: false,
-  isAccused: () => false,
+  isBlamed: () => false,
   hydrating: () => {},
 };

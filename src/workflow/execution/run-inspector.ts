@@ -1,9 +1,9 @@
 /** RunInspector checks that a run's function does on this node what its history records, and builds the errors for when it does not. */
 import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts";
-import type { Command, Outcome } from "../../model/command.ts";
+import type { Command, Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { ExecutorHost } from "./executor-host.ts";
+import type { ExecutorOwner } from "./executor-owner.ts";
 import type { Operation, OperationWork } from "./operation.ts";
 import { type FunctionEnding, outcomeOfEnd } from "./run-ending.ts";
 import { compareOutcomes } from "./verification.ts";
@@ -28,17 +28,17 @@ const FITTING: Readonly<Record<OperationWork["type"], readonly Command["type"][]
 /** Checks one run on this node. */
 export class RunInspector {
   readonly #executor: RunExecutor;
-  readonly #host: ExecutorHost;
+  readonly #owner: ExecutorOwner;
   readonly #verifies: boolean;
   /** Off in production, where capturing a stack would cost more than the rest of a call. */
   readonly #notesCalls: boolean;
   #lastCall: CallSite | null = null;
   #hasWarnedForeign = false;
 
-  constructor(executor: RunExecutor, host: ExecutorHost) {
+  constructor(executor: RunExecutor, owner: ExecutorOwner) {
     this.#executor = executor;
-    this.#host = host;
-    const { verifyDeterminism } = host.settings;
+    this.#owner = owner;
+    const { verifyDeterminism } = owner.settings;
     this.#notesCalls = verifyDeterminism === "always";
     this.#verifies =
       verifyDeterminism === "always" ||
@@ -101,7 +101,7 @@ export class RunInspector {
   warnForeign(): void {
     if (this.#hasWarnedForeign) return;
     this.#hasWarnedForeign = true;
-    this.#host.warned(this.#executor, {
+    this.#owner.warned(this.#executor, {
       message: "the function awaits something that is not a context call",
       error: this.nonDurableAwait(),
     });
@@ -112,10 +112,10 @@ export class RunInspector {
     if (found.type === "equal") return;
     if (found.type === "different") {
       const { path, difference } = found;
-      this.#host.mismatched(this.#executor, { key, path, difference });
+      this.#owner.mismatched(this.#executor, { key, path, difference });
       return;
     }
-    this.#host.warned(this.#executor, {
+    this.#owner.warned(this.#executor, {
       message: "a committed value cannot be decoded on this node, and was not compared",
       error: found.error,
       keys: [key],

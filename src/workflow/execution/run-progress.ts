@@ -125,7 +125,7 @@ export class RunProgress {
 
   /** An event has arrived for an evicted run. Those that arrived during a pause are new too. */
   woken(run: ActiveRun, { seq }: RunEvent): void {
-    const suspendedThrough = this.#state === "backlog" ? null : run.parkedThrough;
+    const suspendedThrough = this.#state === "backlog" ? null : run.suspendedThrough;
     this.#logFrom ??= Math.min(seq, (suspendedThrough ?? seq) + 1);
   }
 

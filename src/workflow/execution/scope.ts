@@ -8,7 +8,7 @@
  */
 
 import { hash } from "node:crypto";
-import { escapeName } from "../../model/operation-key.ts";
+import { escapeName } from "../../model/base/operation-key.ts";
 import { invariant } from "../../util/assert.ts";
 import type { SagaCleanUp } from "./clean-up.ts";
 import { guardedController, type ListenerFailed } from "./guarded-abort.ts";
@@ -312,12 +312,6 @@ export class Scope {
   }
 }
 
-// EndedScopes records which keys were created in the ended scope instances of one name. An event with any other key in them comes from
-// different code.
-//
-// Adjacent instances with the same shape share one record, so a loop costs as much memory as one iteration. If shapes differ, a size limit
-// applies: beyond it the lowest numbers are dropped, and their shape is "unknown".
-
 /** The keys created in an ended scope. It never changes. */
 interface ScopeShape {
   /** Counts by counter name. */
@@ -345,7 +339,13 @@ interface ShapeRange {
 /** Maximum number of stored names and counts, including those of nested scopes. */
 const SIZE_MAX = 256;
 
-/** The instances of one name in one scope. */
+/**
+ * EndedScopes records which keys were created in the ended scope instances of one name. An event with any other key in them comes from
+ * different code.
+ *
+ * Adjacent instances with the same shape share one record, so a loop costs as much memory as one iteration. If shapes differ, a size limit
+ * applies: beyond it the lowest numbers are dropped, and their shape is "unknown".
+ */
 export class EndedScopes {
   /** In order of numbers. */
   #ranges: ShapeRange[] = [];

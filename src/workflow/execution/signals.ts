@@ -10,7 +10,7 @@
  * buffered, so a continuation carries them over like any message that was not consumed.
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
-import type { HistorySize } from "../../model/limits.ts";
+import type { HistorySize } from "../../model/base/limits.ts";
 import { ownCopy } from "../../util/slab.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { Operation } from "./operation.ts";
@@ -59,7 +59,7 @@ export interface SignalHandler {
 }
 
 /** Notified when handlers start and end. */
-export interface SignalsHost {
+export interface SignalsOwner {
   /** Version of the rules by which the history is replayed: see replay-rules.ts. @defaultValue 0 */
   readonly rules?: number | undefined;
   /** True if the handlers of a scope get no more messages, although it has not ended. */
@@ -85,7 +85,7 @@ interface Mailbox {
 
 /** The signals of one run on this node. */
 export class Signals {
-  readonly #host: SignalsHost;
+  readonly #owner: SignalsOwner;
   readonly #boxes = new SmallMap<Mailbox>();
   #hasWaited = false;
   #handlers = 0;
@@ -98,8 +98,8 @@ export class Signals {
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
   verdict: Operation | null = null;
 
-  constructor(host: SignalsHost) {
-    this.#host = host;
+  constructor(owner: SignalsOwner) {
+    this.#owner = owner;
   }
 
   /** Number of registered handlers. */
@@ -198,7 +198,7 @@ export class Signals {
 
   /** Removes and returns the oldest buffered signal that has a wait, and that wait. Null if there is none, or an earlier update comes first. */
   takeOldest(): { readonly wait: Operation; readonly signal: ReceivedSignal } | null {
-    const box = this.#oldest(({ waits }) => waits.some(isHeard));
+    const box = this.#oldest(({ waits }) => waits.some(isAwaited));
     const update = this.verdict === null ? undefined : this.#firstBuffered()?.buffered[0];
     const signal = box?.buffered[0];
     if (box === undefined || signal === undefined || signal.place > (update?.place ?? Infinity))
@@ -210,7 +210,7 @@ export class Signals {
   /** True if the function has a wait for this name that it made in a later turn than `wait`. */
   hasLaterWait(name: string, { calledAfterSeq }: Operation): boolean {
     const last = this.#boxes.get(name)?.waits.at(-1);
-    return last !== undefined && last.calledAfterSeq > calledAfterSeq && isHeard(last);
+    return last !== undefined && last.calledAfterSeq > calledAfterSeq && isAwaited(last);
   }
 
   /** @throws {InvalidArgumentError} when the name has a handler. */
@@ -305,7 +305,7 @@ export class Signals {
 
   /** Removes the handler of a mailbox if its scope is cut off. */
   #handlerOf(box: Mailbox): SignalHandler | null {
-    if (box.handler !== null && this.#host.isCutOff?.(box.handler.scope) === true) {
+    if (box.handler !== null && this.#owner.isCutOff?.(box.handler.scope) === true) {
       box.handler = null;
       this.#handlers -= 1;
     }
@@ -333,7 +333,7 @@ export class Signals {
     return this.#oldest((box) => {
       const handler = this.#handlerOf(box);
       if (handler?.isExclusive !== true) return handler !== null;
-      return !this.isLocked && this.#host.holdsExclusive?.() !== true;
+      return !this.isLocked && this.#owner.holdsExclusive?.() !== true;
     });
   }
 
@@ -366,7 +366,7 @@ export class Signals {
   async #deliverBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
     // Let the function run to its next await first.
     await Promise.resolve();
-    if ((this.#host.rules ?? 0) >= 1 || handler.isExclusive === true) this.#deliverInOrder();
+    if ((this.#owner.rules ?? 0) >= 1 || handler.isExclusive === true) this.#deliverInOrder();
     else while (box.handler === handler && box.buffered.length > 0) this.#deliverNext(box);
   }
 
@@ -387,13 +387,13 @@ export class Signals {
   async #awaitVerdict(box: Mailbox, update: ReceivedSignal, verdict: Operation): Promise<void> {
     this.verdict = verdict;
     this.#running += 1;
-    this.#host.handlerStarted();
+    this.#owner.handlerStarted();
     box.buffered[0] = { ...update, isUnvalidated: false, refusal: await verdict.promise };
     this.verdict = null;
     this.#running -= 1;
     this.#deliverInOrder();
-    this.#host.verdictConsumed?.();
-    this.#host.handlerEnded();
+    this.#owner.verdictConsumed?.();
+    this.#owner.handlerEnded();
   }
 
   #deliverNext(box: Mailbox): void {
@@ -406,7 +406,7 @@ export class Signals {
     const { name, number, payload } = received;
     const scope = handler.scope.openNumbered(countedAs(kind, name), number);
     this.#running += 1;
-    this.#host.handlerStarted();
+    this.#owner.handlerStarted();
     const isExclusive = handler.isExclusive === true;
     if (isExclusive) this.isLocked = true;
     void this.#run(scope, () => handler.handle(scope, payload, received), isExclusive);
@@ -424,13 +424,13 @@ export class Signals {
     scope.end();
     if (isExclusive) {
       // This call still counts as running, so that the run cannot end between two handlers.
-      if (failure !== null) this.#host.handlerFailed(failure.error, scope);
+      if (failure !== null) this.#owner.handlerFailed(failure.error, scope);
       this.isLocked = false;
       this.resumeExclusive();
     }
     this.#running -= 1;
-    if (failure === null || isExclusive) this.#host.handlerEnded();
-    else this.#host.handlerFailed(failure.error, scope);
+    if (failure === null || isExclusive) this.#owner.handlerEnded();
+    else this.#owner.handlerFailed(failure.error, scope);
   }
 }
 
@@ -445,7 +445,7 @@ function copyForBuffer({ payload, requestId, ...received }: ReceivedSignal): Rec
   return { ...received, payload: ownCopy(payload), requestId: id };
 }
 
-function isHeard({ isSettled, promise }: Operation): boolean {
+function isAwaited({ isSettled, promise }: Operation): boolean {
   return !isSettled && hasListener(promise);
 }
 

@@ -3,7 +3,7 @@ import type { StepFn, StepOptions } from "../../api/context.ts";
 import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import { checkStepQueues } from "../../api/queue.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { assertWellFormed } from "../../model/names.ts";
+import { assertWellFormed } from "../../model/base/names.ts";
 import { type ResolvedRetryPolicy, resolveRetryPolicy } from "../../model/retry-policy.ts";
 import { setField } from "../../model/values/payload-walk.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/duration.ts";
@@ -63,16 +63,16 @@ export class StepOptionsReader {
       });
     }
     if (options === undefined) {
-      this.#defaultSettings ??= settingsOf(this.#defaults ?? {}, "stepDefaults");
+      this.#defaultSettings ??= parseSettings(this.#defaults ?? {}, "stepDefaults");
       return { type: "step", fn, settings: this.#defaultSettings };
     }
     const known = this.#constantSettings.get(options);
     if (known !== undefined) return { type: "step", fn, settings: known };
     const field = `${call}: options`;
-    const given = optionsObject(field, options, KEYS);
-    const semantics = given.semantics ?? this.#defaults?.semantics;
-    refuseRetry({ semantics, retry: given.retry }, field);
-    const settings = settingsOf(withDefaults(given, this.#defaults), field);
+    const checked = optionsObject(field, options, KEYS);
+    const semantics = checked.semantics ?? this.#defaults?.semantics;
+    refuseRetry({ semantics, retry: checked.retry }, field);
+    const settings = parseSettings(withDefaults(checked, this.#defaults), field);
     if (constants.has(options)) this.#constantSettings.set(options, settings);
     return { type: "step", fn, settings };
   }
@@ -84,9 +84,9 @@ export class StepOptionsReader {
  * @throws {InvalidArgumentError} naming what is wrong.
  */
 export function checkStepOptions(options: StepOptions, field: string): void {
-  const given = optionsObject(field, options, KEYS);
-  refuseRetry(given, field);
-  settingsOf(given, field);
+  const checked = optionsObject(field, options, KEYS);
+  refuseRetry(checked, field);
+  parseSettings(checked, field);
 }
 
 /** Refuses a retry policy for a step that is `atMostOnce`, by its own options or by its definition's. */
@@ -99,7 +99,7 @@ function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   });
 }
 
-function settingsOf(options: StepOptions, field: string): StepSettings {
+function parseSettings(options: StepOptions, field: string): StepSettings {
   const { retry, timeout, totalTimeout, heartbeatTimeout, cancellation } = options;
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
@@ -118,7 +118,7 @@ function settingsOf(options: StepOptions, field: string): StepSettings {
         : oneOf<"try" | "wait">(`${field}.cancellation`, cancellation, ["try", "wait"]),
     runOn: checkRunOn(options.runOn, `${field}.runOn`),
     queues: checkStepQueues(options.queue, `${field}.queue`),
-    priority: priorityOf(options.priority, `${field}.priority`),
+    priority: checkPriority(options.priority, `${field}.priority`),
   };
 }
 
@@ -126,7 +126,7 @@ function policyOf(retry: StepOptions["retry"], field: string): ResolvedRetryPoli
   return retry === undefined ? DEFAULT_POLICY : resolveRetryPolicy(retry, `${field}.retry`);
 }
 
-function priorityOf(value: number | undefined, field: string): number {
+function checkPriority(value: number | undefined, field: string): number {
   if (value === undefined) return 0;
   if (Number.isFinite(value)) return value;
   const expected = "a finite number";
@@ -138,12 +138,12 @@ function timeLeftOf(value: Duration | undefined, field: string): number | null {
 }
 
 /** Fills in missing options from the definition's defaults, also within `retry`. */
-function withDefaults(given: StepOptions, defaults: StepOptions | undefined): StepOptions {
-  if (defaults === undefined) return given;
-  const merged = withDefined(defaults, given);
+function withDefaults(options: StepOptions, defaults: StepOptions | undefined): StepOptions {
+  if (defaults === undefined) return options;
+  const merged = withDefined(defaults, options);
   // A `retry` that is not an object is refused later, with the field's name.
-  if (typeof given.retry === "object") {
-    merged.retry = withDefined(defaults.retry, given.retry);
+  if (typeof options.retry === "object") {
+    merged.retry = withDefined(defaults.retry, options.retry);
   }
   return merged;
 }

@@ -7,8 +7,8 @@
  */
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
+import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { failureOf } from "../../model/failure.ts";
-import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import type { Logger } from "../../util/logger.ts";
 import { isThenable } from "../../util/thenable.ts";
 

@@ -2,7 +2,7 @@
  * Compares values that a node recomputed with the committed ones. They are compared decoded, because two codecs may encode one value
  * differently.
  */
-import type { Outcome } from "../../model/command.ts";
+import type { Outcome } from "../../model/commands/command.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { sameBytes } from "./operation.ts";
 

@@ -7,10 +7,10 @@
  */
 import type { Machine } from "../../machine/machine.ts";
 import { RetentionPlan } from "../../machine/retention.ts";
-import { encodeCommand } from "../../model/command.ts";
-import { DEDUPE_WINDOW_MS, FOREVER_MS, type Retention } from "../../model/limits.ts";
-import { expiresBetween } from "../../model/state-keys.ts";
-import type { StateReader, StateRow } from "../../model/state-reader.ts";
+import { DEDUPE_WINDOW_MS, FOREVER_MS, type Retention } from "../../model/base/limits.ts";
+import { encodeCommand } from "../../model/commands/command.ts";
+import { expiresBetween } from "../../model/state/state-keys.ts";
+import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import type { Proposals } from "../leader/proposals.ts";

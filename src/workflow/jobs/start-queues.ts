@@ -13,18 +13,18 @@ import {
   type QueueView,
   waitingQueueEntry,
 } from "../../machine/queues.ts";
-import { encodeCommand, QUEUE_SLOT_KEY, START_KEY } from "../../model/command.ts";
-import type { RunEvent } from "../../model/history-event.ts";
-import { ADMIT_RUNS_MAX } from "../../model/limits.ts";
+import { ADMIT_RUNS_MAX } from "../../model/base/limits.ts";
+import { encodeCommand, QUEUE_SLOT_KEY, START_KEY } from "../../model/commands/command.ts";
 import {
   QUEUE_CYCLE_CODEC,
   QUEUE_CYCLE_LEVEL,
   type QueueLimits,
   type QueueRate,
   queueCycleKey,
-} from "../../model/queue-commands.ts";
-import type { StateReader } from "../../model/state-reader.ts";
-import { readValue } from "../../model/state-rows.ts";
+} from "../../model/commands/queue-commands.ts";
+import type { RunEvent } from "../../model/history-event.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
+import { readValue } from "../../model/state/state-rows.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import { MinHeap } from "../../util/min-heap.ts";
@@ -273,14 +273,14 @@ export class StartQueues {
 
   #propose(
     queue: LeaderQueue,
-    given: {
+    options: {
       readonly runs: readonly ActiveRun[];
       readonly usedUp: readonly string[];
       readonly windowMs: number;
       readonly nextInCycle: number | undefined;
     },
   ): void {
-    const { runs, usedUp, ...fields } = given;
+    const { runs, usedUp, ...fields } = options;
     const term = this.#term;
     if (term === null) return;
     queue.isInProgress = true;
@@ -358,8 +358,6 @@ function cycleAfter(
   return starts > admitted ? 1 : undefined;
 }
 
-// ---- capacity
-
 /** How many runs may start now, and when a rate limit allows more. */
 interface StartCapacity {
   /** Number of runs that may start; 0 or less for none. */
@@ -377,26 +375,26 @@ function queueCapacity(view: QueueView, limits: QueueLimits, now: number): Start
 /** Returns the capacity for one key. */
 function keyCapacity(
   { running }: QueueCounts,
-  given: {
+  options: {
     readonly limits: QueueLimits;
     readonly now: number;
     readonly starts: ReturnType<QueueView["startsOf"]>;
   },
 ): StartCapacity {
-  const { limits, now, starts } = given;
+  const { limits, now, starts } = options;
   const { keyConcurrency = Infinity, keyRate: rate } = limits;
   return capacityFor(keyConcurrency - running, { rate, now, starts });
 }
 
 function capacityFor(
   freeSlots: number,
-  given: {
+  options: {
     readonly rate: QueueRate | undefined;
     readonly now: number;
     readonly starts: ReturnType<QueueView["startsOf"]>;
   },
 ): StartCapacity {
-  const { rate, now, starts } = given;
+  const { rate, now, starts } = options;
   // No timer is needed: the end of a run triggers a check.
   if (rate === undefined || freeSlots <= 0) return { available: freeSlots, dueAt: Infinity };
   const available = Math.min(freeSlots, starts.capacityAt(now, rate));
@@ -407,8 +405,6 @@ function capacityFor(
 function windowOf({ rate, keyRate }: QueueLimits): number {
   return Math.max(rate?.perMs ?? 0, keyRate?.perMs ?? 0);
 }
-
-// ---- order of waiting runs
 
 /** The next run to start. */
 interface NextStart {

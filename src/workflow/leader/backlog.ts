@@ -6,7 +6,7 @@
  *
  * Invariant: once a hydrated run has caught up or is blocked, it has no evicted step. So no capacity is held for a step without a task.
  */
-import type { Command } from "../../model/command.ts";
+import type { Command } from "../../model/commands/command.ts";
 import type { ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -87,7 +87,7 @@ export function takeEvictedStep(slot: RunSlot, key: string): StepRemains | null 
 }
 
 /** The part of the dispatcher that the backlog uses. */
-interface BacklogHost {
+interface BacklogOwner {
   readonly term: number | null;
   readonly workers: Workers;
   readonly isDraining: boolean;
@@ -96,15 +96,15 @@ interface BacklogHost {
 
 /** The evicted steps of one group. */
 export class Backlog {
-  readonly #host: BacklogHost;
+  readonly #owner: BacklogOwner;
   readonly #hydrate: (slot: RunSlot) => void;
   /** Interned keys such as `step:send#0`, which many runs have. */
   readonly #keys = new Map<string, string>();
   /** Number of not-started notes in flight. */
   notes = 0;
 
-  constructor(host: BacklogHost, hydrate: (slot: RunSlot) => void) {
-    this.#host = host;
+  constructor(owner: BacklogOwner, hydrate: (slot: RunSlot) => void) {
+    this.#owner = owner;
     this.#hydrate = hydrate;
   }
 
@@ -126,19 +126,20 @@ export class Backlog {
     const steps = [...evictedStepsOf(slot)];
     slot.evictedSteps = null;
     // The waiting ones first, or they would get the capacity that the others release.
-    for (const { placement } of steps) if (placement.isWaiting) this.#host.workers.leave(placement);
-    for (const { placement } of steps) this.#host.workers.leave(placement);
+    for (const { placement } of steps)
+      if (placement.isWaiting) this.#owner.workers.leave(placement);
+    for (const { placement } of steps) this.#owner.workers.leave(placement);
   }
 
   /** Writes the missing notes of these runs while the drain lasts, and calls back when none is in flight. Empties `slots`. */
   markNotStarted(slots: RunSlot[], onDone: () => void): void {
-    const { term } = this.#host;
+    const { term } = this.#owner;
     let left = 0;
     const proposalSettled = (): void => {
       this.notes -= 1;
       left -= 1;
       if (left > 0) return;
-      if (this.#host.term === term && this.#host.isDraining) this.markNotStarted(slots, onDone);
+      if (this.#owner.term === term && this.#owner.isDraining) this.markNotStarted(slots, onDone);
       else onDone();
     };
     while (left === 0 && slots.length > 0) {
@@ -148,7 +149,7 @@ export class Backlog {
           step.note = "proposed";
           this.notes += 1;
           left += 1;
-          this.#host.proposeOwn(slot, notStartedNote(slot, step.key), { proposalSettled });
+          this.#owner.proposeOwn(slot, notStartedNote(slot, step.key), { proposalSettled });
         }
         slot.releaseRunId();
       }

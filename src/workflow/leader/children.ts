@@ -8,19 +8,19 @@
 import { hasUnadopted, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import type { ChildAdopt, Command, RunStart } from "../../model/command.ts";
-import type { ChildRecord } from "../../model/run-record.ts";
+import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
+import type { ChildRecord } from "../../model/commands/run-links.ts";
+import { childCancelId } from "../execution/context/send-ids.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import type { CopiedChild, Operation, SendHost } from "../execution/operation.ts";
-import { childCancelId } from "../execution/send-ids.ts";
+import type { CopiedChild, Operation, SendOwner } from "../execution/operation.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
-import type { RunEndsHost } from "./run-ends.ts";
+import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
 /** The part of the dispatcher that adoptions use. */
-interface AdoptionHost extends RunEndsHost {
-  readonly sends: SendHost;
+interface AdoptionOwner extends RunEndsOwner {
+  readonly sends: SendOwner;
 }
 
 /** True for the operation of a child that has a placeholder. */
@@ -31,7 +31,7 @@ export function needsAdoption(run: ActiveRun, { key, work }: Operation): boolean
 
 /** Adopts children for the forks of one group. */
 export class ChildAdoptions {
-  readonly #host: AdoptionHost;
+  readonly #owner: AdoptionOwner;
   readonly #options: Pick<DispatcherOptions, "runs" | "childFork">;
   readonly #resolved: (slot: RunSlot) => void;
   /** Keys of the adoptions that have been started in this term. */
@@ -41,11 +41,11 @@ export class ChildAdoptions {
 
   /** `resolved` is called when a placeholder of a fork is gone. */
   constructor(
-    host: AdoptionHost,
+    owner: AdoptionOwner,
     options: Pick<DispatcherOptions, "runs" | "childFork">,
     resolved: (slot: RunSlot) => void,
   ) {
-    this.#host = host;
+    this.#owner = owner;
     this.#options = options;
     this.#resolved = resolved;
   }
@@ -87,19 +87,19 @@ export class ChildAdoptions {
       return;
     }
     const { child: policy, copied } = operation.work;
-    const { term } = this.#host;
+    const { term } = this.#owner;
     const isCancelled = operation.scope.cancelledBy !== null;
     const restart = isCancelled ? null : await this.#restartOf(slot, key, copied);
     const child = { workflowId: copied.workflowId, runNumber: copied.runNumber, policy };
     const command = { type: "ChildAdopt", ...refOf(slot), key, child, restart } as const;
-    if (this.#host.term !== term) return;
+    if (this.#owner.term !== term) return;
     if (!isCancelled && fork?.inherited.resumesChildren === true) await this.#resume(slot, command);
     else this.#propose(slot, command);
   }
 
   /** Proposes an adoption with a fork of the child as it is now. If that is refused, the parent gets the child's end. */
   async #resume(slot: RunSlot, command: ChildAdopt): Promise<void> {
-    const { term, logger } = this.#host;
+    const { term, logger } = this.#owner;
     const { workflowId } = command.child;
     const resumed = await this.#options.childFork(workflowId).then(
       (fork) => ({ resume: { fork } }),
@@ -108,7 +108,7 @@ export class ChildAdoptions {
         return { resume: undefined, restart: null };
       },
     );
-    if (this.#host.term === term) this.#propose(slot, { ...command, ...resumed });
+    if (this.#owner.term === term) this.#propose(slot, { ...command, ...resumed });
   }
 
   /** Returns null if the start cannot be built, for instance because no node has the child's workflow. */
@@ -118,20 +118,20 @@ export class ChildAdoptions {
     copied: CopiedChild,
   ): Promise<RunStart | null> {
     try {
-      const { sends: host, knownLevel } = this.#host;
-      const call = await copied.prepare({ run, key, host, knownLevel });
+      const { sends: owner, knownLevel } = this.#owner;
+      const call = await copied.prepare({ run, key, owner, knownLevel });
       // The start gets no span, because apply decides whether it is needed.
       return call.type === "RunStart" ? { ...call, trace } : null;
     } catch (error) {
       const { workflowId, runNumber } = run;
       const fields = { workflowId, runNumber, key, err: error };
-      this.#host.logger.warn(fields, "the fork cannot restart this child if it has been ended");
+      this.#owner.logger.warn(fields, "the fork cannot restart this child if it has been ended");
       return null;
     }
   }
 
   #propose(slot: RunSlot, command: Command): void {
-    this.#host.proposeOwn(slot, command, {
+    this.#owner.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
         if (outcome.type !== "committed") return;
         const { result } = outcome;

@@ -18,43 +18,43 @@ import {
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
 import { heldAt } from "../../machine/queues.ts";
-import { type Command, encodeCommand, type RunFork } from "../../model/command.ts";
+import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import { isPromiseKey } from "../../model/base/operation-key.ts";
+import { type Command, encodeCommand, type RunFork } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
-import { type HistoryLimits, historyLimitStatus } from "../../model/limits.ts";
-import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
-import { isPromiseKey } from "../../model/operation-key.ts";
-import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
-import { operationStateKey } from "../../model/state-keys.ts";
-import type { StateReader } from "../../model/state-reader.ts";
-import { readValue } from "../../model/state-rows.ts";
+import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
+import { operationStateKey } from "../../model/state/state-keys.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
+import { readValue } from "../../model/state/state-rows.ts";
 import { invariant, unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { StepCalls } from "../attempt/step-run.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import type { TurnWork } from "../execution/executor-host.ts";
+import type { TurnWork } from "../execution/executor-owner.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
-import type { Operation, SendHost } from "../execution/operation.ts";
+import type { Operation, SendOwner } from "../execution/operation.ts";
 import type { Registry } from "../execution/registry.ts";
 import { Backlog } from "./backlog.ts";
 import { ChildAdoptions, childCancels, needsAdoption } from "./children.ts";
+import { DeferredTasks } from "./deferred-tasks.ts";
 import { FailureLog } from "./failure-log.ts";
-import { HeldTasks } from "./held-tasks.ts";
 import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
-import { RunEnds, type RunEndsHost } from "./run-ends.ts";
+import { RunEnds, type RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { SlowSteps } from "./slow-steps.ts";
 import type { StepDependencies } from "./step-link.ts";
 import { type OwnAttempt, StepTask } from "./step-task.ts";
-import { interruption, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { interruption, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
 
 /** The leader's side of one group. */
-export class Dispatcher implements TaskHost, RunEndsHost {
+export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly group: number;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -65,7 +65,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly nodeId: string;
   readonly workers: Workers;
   readonly backlog: Backlog;
-  readonly sends: SendHost;
+  readonly sends: SendOwner;
   readonly calls: StepCalls;
   readonly #log: ReplicatedLog;
   readonly #state: StateReader;
@@ -77,7 +77,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #timers: DueTimers;
   /** Steps with an attempt in flight, or with a result that is not committed yet. */
   readonly #attempts: SlowSteps;
-  readonly #held: HeldTasks;
+  readonly #deferred: DeferredTasks;
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(
@@ -123,7 +123,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     const logging = { scheduler: options.housekeeping, logger: options.logger };
     this.#attempts = new SlowSteps({ ...logging, isAlone: options.steps === null });
     this.failures = new FailureLog(logging);
-    this.#held = new HeldTasks(options);
+    this.#deferred = new DeferredTasks(options);
     this.nodeId = options.self.nodeId;
     this.workers = new Workers(options);
     this.backlog = new Backlog(this, options.hydrate);
@@ -137,7 +137,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   get isDraining(): boolean {
-    return this.#held.isDraining;
+    return this.#deferred.isDraining;
   }
 
   /** True if a pending step only waits for a worker or for queue capacity. A node that dispatches no steps cannot know, and guesses. */
@@ -171,7 +171,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.term = null;
     this.#adoptions.end();
     this.#timers.disarm();
-    this.#held.clear();
+    this.#deferred.clear();
     const reason = new NotLeaderError({ group: this.group, term });
     this.workers.stopAssigning();
     for (const slot of slots) this.#abandonAll(slot, reason);
@@ -259,7 +259,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
    * steps as not started. After `end`, it calls back at once.
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
-    this.#held.drain();
+    this.#deferred.drain();
     this.workers.markNotStarted();
     const all = this.term === null ? [] : [...slots];
     this.backlog.markNotStarted(
@@ -276,25 +276,25 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     await Promise.all(this.#attempts.saveHeartbeats());
   }
 
-  /** Undoes one `drain`. After the last one, the held steps start. */
+  /** Undoes one `drain`. After the last one, the deferred steps start. */
   endDrain(): void {
-    this.#held.endDrain();
+    this.#deferred.endDrain();
   }
 
   /** Aborts all running steps. Called when the runtime closes. */
   abort(slots: Iterable<RunSlot>, reason: Error): void {
-    this.#held.drain();
+    this.#deferred.drain();
     this.workers.stopAssigning();
     for (const slot of slots) this.#abandonAll(slot, reason);
     this.#timers.disarm();
     this.#attempts.stop();
     this.failures.stop();
-    this.#held.clear();
+    this.#deferred.clear();
     this.workers.end();
     this.#proposals.stop();
   }
 
-  // ---- TaskHost
+  // ---- TaskOwner
 
   get hasMoreToReport(): boolean {
     return this.#proposals.knownLevel >= ATTEMPT_DETAILS_LEVEL;
@@ -324,7 +324,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   mayStart(task: Task): boolean {
-    return this.#held.mayStart(task);
+    return this.#deferred.mayStart(task);
   }
 
   inTurn({ slot }: Task, work: () => void): void {
@@ -375,7 +375,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     if (operation.isHeld?.() === true) return;
     // A timer that is in the state is already set.
     if (type === "timer" && timedOperation(slot.run, operation.key) !== undefined) return;
-    const task = createTask({ slot, operation, term: this.term, host: this });
+    const task = createTask({ slot, operation, term: this.term, owner: this });
     slot.tasks.set(operation.key, task);
     task.start();
   }
@@ -526,8 +526,8 @@ export interface DispatcherOptions extends StepCalls {
   readonly historyLimits: HistoryLimits;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
-  readonly targetRun: SendHost["targetRun"];
-  readonly checkSettlement: SendHost["checkSettlement"];
+  readonly targetRun: SendOwner["targetRun"];
+  readonly checkSettlement: SendOwner["checkSettlement"];
   readonly runs: ActiveRunSource;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
   readonly childFork: (workflowId: string) => Promise<RunFork | null>;

@@ -4,9 +4,9 @@
  */
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
-import type { Failure } from "../../model/command.ts";
+import { compensatedSaga } from "../../model/base/operation-key.ts";
+import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, matchesError } from "../../model/failure.ts";
-import { compensatedSaga } from "../../model/operation-key.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Task } from "./task.ts";
@@ -61,8 +61,8 @@ export class FailureLog {
   attemptFailed(task: Task, failed: FailedAttempt): void {
     const { attempt, error, retryInMs, isUncounted, isExhausted } = failed;
     if (isExhausted === true) {
-      const told = (): object => ({ ...namesOf(task), attempt, err: error });
-      this.#log(this.#steps, "a step exhausted its attempts; its run is paused", told);
+      const fields = (): object => ({ ...namesOf(task), attempt, err: error });
+      this.#log(this.#steps, "a step exhausted its attempts; its run is paused", fields);
       return;
     }
     const what = isUncounted

@@ -4,13 +4,18 @@
  */
 
 import { RaftworkError, UpgradeInProgressError } from "../../errors/index.ts";
-import { type Command, encodeCommand, type RunStart, type SentCall } from "../../model/command.ts";
+import {
+  type Command,
+  encodeCommand,
+  type RunStart,
+  type SentCall,
+} from "../../model/commands/command.ts";
 import {
   KNOWN_AT_LEVEL,
   levelOfPayloads,
   PAYLOAD_LEVEL,
   TRACE_LEVEL,
-} from "../../model/command-levels.ts";
+} from "../../model/commands/command-levels.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
@@ -18,7 +23,7 @@ import type { AttributesWork, Operation, SendWork } from "../execution/operation
 import { activeTracing } from "../execution/tracing.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { checkedOutcome, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { checkedOutcome, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
 
 /** Base class of these tasks; subclasses implement `begin`. */
 abstract class SimpleTask implements Task {
@@ -29,16 +34,16 @@ abstract class SimpleTask implements Task {
   readonly isStartRecorded = false;
   isKnownSlow = false;
   inFlightAt: number | null = null;
-  protected readonly host: TaskHost;
+  protected readonly owner: TaskOwner;
   /** True once the task is abandoned. */
   protected isOver = false;
   #operation: Operation;
 
-  constructor({ slot, operation, term, host }: TaskOptions, hasRows = false) {
+  constructor({ slot, operation, term, owner }: TaskOptions, hasRows = false) {
     this.hasRows = hasRows;
     this.slot = slot;
     this.term = term;
-    this.host = host;
+    this.owner = owner;
     this.#operation = operation;
   }
 
@@ -93,7 +98,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
     if (this.isOver) return;
     const ref = refOf(this.slot);
     if (work.type === "timer") {
-      this.host.propose({ type: "TimerSet", ...ref, key, due: work.due }, this, this);
+      this.owner.propose({ type: "TimerSet", ...ref, key, due: work.due }, this, this);
     } else if (work.type === "assign") {
       const outcome = checkedOutcome(this.operation, work.outcome);
       const { requestId } = work;
@@ -101,16 +106,16 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
         requestId === undefined
           ? ({ type: "Checkpoint", ...ref, key, outcome } as const)
           : ({ type: "UpdateCompleted", ...ref, key, outcome, requestId } as const);
-      this.host.propose(command, this, this);
+      this.owner.propose(command, this, this);
     } else if (work.type === "verdict") {
-      this.host.propose({ type: "Checkpoint", ...ref, key, outcome: work.decide() }, this, this);
+      this.owner.propose({ type: "Checkpoint", ...ref, key, outcome: work.decide() }, this, this);
     } else if (work.type === "patch") {
       const payload = encodePayload(!isInOldBranch(this.slot, key), {
         field: key,
         limitBytes: 100,
       });
       const outcome = { type: "value", payload } as const;
-      this.host.propose({ type: "Checkpoint", ...ref, key, outcome }, this, this);
+      this.owner.propose({ type: "Checkpoint", ...ref, key, outcome }, this, this);
     }
   }
 
@@ -172,7 +177,7 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
       attributes,
       removed,
     } as const;
-    this.host.propose(command, this, this);
+    this.owner.propose(command, this, this);
   }
 }
 
@@ -210,8 +215,8 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   #prepare(): void {
     const { run } = this.slot;
     const { key } = this.operation;
-    const { sends: host, knownLevel } = this.host;
-    this.#work.prepare({ run, key, host, knownLevel }).then(
+    const { sends: owner, knownLevel } = this.owner;
+    this.#work.prepare({ run, key, owner, knownLevel }).then(
       (call) => {
         // Waiting here, and not among the proposals, keeps the order of the run's calls.
         if (knownLevel < PAYLOAD_LEVEL && levelOfPayloads(encodeCommand(call)) > knownLevel) {
@@ -241,7 +246,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     }
     if (this.#retryDelayMs === RETRY_DELAY_MS) {
       const fields = { workflowId: this.slot.run.workflowId, key, err: error };
-      this.host.logger.warn(fields, "cannot start another run yet; retrying");
+      this.owner.logger.warn(fields, "cannot start another run yet; retrying");
     }
     this.#retry(() => {
       this.#prepare();
@@ -249,13 +254,13 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   }
 
   #retry(again: () => void): void {
-    this.#timer = this.host.scheduler.setTimeout(again, this.#retryDelayMs);
+    this.#timer = this.owner.scheduler.setTimeout(again, this.#retryDelayMs);
     this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, RETRY_DELAY_MAX_MS);
   }
 
   override abandon(reason: Error): void {
     super.abandon(reason);
-    if (this.#timer !== null) this.host.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.owner.scheduler.clearTimeout(this.#timer);
     this.#proposeReady();
   }
 
@@ -266,20 +271,20 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     // A start with a signal found a run that is about to end.
     this.#retry(() => {
       const command = this.#command;
-      if (command !== null) this.host.propose(command, this, this);
+      if (command !== null) this.owner.propose(command, this, this);
     });
   }
 
   #sendOf(built: SentCall): Command {
     const { child } = this.#work;
     const call = built.type === "RunStart" && !this.isOver ? this.#traced(built) : built;
-    const knownAt = this.host.knownLevel >= KNOWN_AT_LEVEL ? this.#work.knownAt?.() : undefined;
+    const knownAt = this.owner.knownLevel >= KNOWN_AT_LEVEL ? this.#work.knownAt?.() : undefined;
     return { type: "Send", ...refOf(this.slot), key: this.operation.key, call, child, knownAt };
   }
 
   /** Puts a start into the trace of this run. A leader without an SDK passes the context on, because workers may have one. */
   #traced(start: RunStart): RunStart {
-    const { logger, nodeId, knownLevel } = this.host;
+    const { logger, nodeId, knownLevel } = this.owner;
     const parent = this.slot.trace;
     const trace = activeTracing(logger)?.leaderStart(start, { nodeId, parent }) ?? parent;
     return trace === undefined || knownLevel < TRACE_LEVEL ? start : { ...start, trace };
@@ -297,7 +302,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
       if (!first.isOver && first.#command === null) return;
       queue.shift();
       if (!first.isOver && first.#command !== null) {
-        first.host.propose(first.#command, first, first);
+        first.owner.propose(first.#command, first, first);
       }
     }
   }

@@ -10,8 +10,12 @@ import {
   type CommandLevels,
   levelOfCommand,
   OWN_COMMAND_LEVELS,
-} from "../../model/command-levels.ts";
-import type { DropReason, ProposalSource, ReplicatedLog } from "../../model/replicated-log.ts";
+} from "../../model/commands/command-levels.ts";
+import type {
+  DropReason,
+  ProposalSource,
+  ReplicatedLog,
+} from "../../model/state/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";

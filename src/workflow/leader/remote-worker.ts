@@ -9,7 +9,7 @@
  */
 
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
-import type { RunRef } from "../../model/command.ts";
+import type { RunRef } from "../../model/commands/command.ts";
 import {
   type AssignmentsAnswer,
   type AttemptName,
@@ -19,7 +19,7 @@ import {
   type ReportedEnd,
   type StepAssignment,
   type StepReport,
-} from "../../model/step-messages.ts";
+} from "../../model/commands/step-messages.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import {
@@ -346,8 +346,6 @@ export class AssignmentWindow {
     this.#size = Math.max(1, Math.floor(Math.min(count, this.#size) / 2));
   }
 }
-
-// ---- remote attempts
 
 /** The result of a remote attempt. `lost`: it may have ended, but no report will come. */
 export type RemoteAttemptEnd =

@@ -11,28 +11,28 @@ import { encodeMetadata } from "../../api/metadata.ts";
 import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import { isPromiseKey } from "../../model/base/operation-key.ts";
+import { REPLAY_RULES_LEVEL, RULES_1_LEVEL, rulesAt } from "../../model/base/replay-rules.ts";
 import {
   type Command,
   ID_BYTES,
   QUEUE_SLOT_KEY,
   type RunStart,
   TIMEOUT_KEY,
-} from "../../model/command.ts";
-import { NESTED_START_LEVEL, TRACE_LEVEL } from "../../model/command-levels.ts";
+} from "../../model/commands/command.ts";
+import { NESTED_START_LEVEL, TRACE_LEVEL } from "../../model/commands/command-levels.ts";
+import { nextFailureHandler } from "../../model/commands/failure-handler.ts";
 import { failureOf } from "../../model/failure.ts";
-import { nextFailureHandler } from "../../model/failure-handler.ts";
-import type { HistoryLimits } from "../../model/limits.ts";
-import { isPromiseKey } from "../../model/operation-key.ts";
-import { REPLAY_RULES_LEVEL, RULES_1_LEVEL, rulesAt } from "../../model/replay-rules.ts";
 import { decodeRunEvent } from "../../model/run-record.ts";
-import { historyKey } from "../../model/state-keys.ts";
-import type { StateReader } from "../../model/state-reader.ts";
-import { readValue } from "../../model/state-rows.ts";
+import { historyKey } from "../../model/state/state-keys.ts";
+import type { StateReader } from "../../model/state/state-reader.ts";
+import { readValue } from "../../model/state/state-rows.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import { NO_MORE_SIGNALS_KEY } from "../execution/function-call.ts";
+import { NO_MORE_SIGNALS_KEY } from "../execution/function-execution.ts";
 import { hasListener, isAwaited } from "../execution/promise-listeners.ts";
 import type { Registry } from "../execution/registry.ts";
 import type {
@@ -48,7 +48,7 @@ import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
 /** The part of the dispatcher that ending a run uses. */
-export interface RunEndsHost {
+export interface RunEndsOwner {
   readonly term: number | null;
   readonly nodeId: string;
   readonly logger: Logger;
@@ -60,11 +60,11 @@ export interface RunEndsHost {
 
 /** Ends the runs of one group. */
 export class RunEnds {
-  readonly #host: RunEndsHost;
+  readonly #owner: RunEndsOwner;
   readonly #nextStarts: NextStarts;
 
-  constructor(host: RunEndsHost, options: NextStartsOptions) {
-    this.#host = host;
+  constructor(owner: RunEndsOwner, options: NextStartsOptions) {
+    this.#owner = owner;
     this.#nextStarts = new NextStarts(options);
   }
 
@@ -80,7 +80,7 @@ export class RunEnds {
       if (call.isCalledLate && continuation.next === null) this.#close(slot, executor);
       return false;
     }
-    const { term } = this.#host;
+    const { term } = this.#owner;
     if (executor.lead.endingProposedIn === term) return true;
     executor.lead.endingProposedIn = term;
     if (ending.type === "RunContinueAsNew") void this.#continue(slot, executor, ending);
@@ -89,30 +89,30 @@ export class RunEnds {
   }
 
   #propose(slot: RunSlot, executor: RunExecutor, ending: RunEndingCommand): void {
-    const knowsAllSeen = this.#host.knownLevel >= RULES_1_LEVEL;
+    const knowsAllSeen = this.#owner.knownLevel >= RULES_1_LEVEL;
     const allSeen = ending.allSeen === true && knowsAllSeen;
     const { consumedThrough } = executor;
     const isCurrent = ending.consumedThrough === consumedThrough && ending.allSeen === allSeen;
     const command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
     const leftovers = leftoversOf(executor);
-    this.#host.proposeOwn(slot, command, {
+    this.#owner.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
         if (outcome.type !== "committed") return;
         if (isNotReached(outcome)) this.#retryEnd(slot, executor);
-        else warnOfLeftovers(slot.run, leftovers, this.#host.logger);
+        else warnOfLeftovers(slot.run, leftovers, this.#owner.logger);
       },
     });
   }
 
   /** Proposes continue-as-new. Signals that arrive while the command is in flight go to the next run. */
   async #continue(slot: RunSlot, executor: RunExecutor, ending: ContinuedEnding): Promise<void> {
-    const { term } = this.#host;
+    const { term } = this.#owner;
     const { workflowId, runId } = ending;
     try {
-      const built = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
+      const built = this.#nextStarts.of(slot, ending, this.#owner.knownLevel);
       const next = built instanceof Promise ? await built : built;
       // Validation may have taken a long time.
-      if (this.#host.term !== term || slot.executor !== executor) return;
+      if (this.#owner.term !== term || slot.executor !== executor) return;
       const { consumedThrough, continuation } = executor;
       const start = this.#traced(
         continuation.isAutomatic ? this.#withTimeLeft(next, slot) : next,
@@ -121,15 +121,15 @@ export class RunEnds {
       const seen = { consumedThrough, kept: continuation.deferredEvents() };
       const command = { type: "RunContinueAsNew", workflowId, runId, ...seen, start } as const;
       const leftovers = { ...leftoversOf(executor), signals: [] };
-      this.#host.proposeOwn(slot, command, {
+      this.#owner.proposeOwn(slot, command, {
         proposalSettled: ({ type }) => {
           if (type !== "committed") return;
-          warnOfLeftovers(slot.run, leftovers, this.#host.logger);
-          warnOfLostEnd(slot.run, ending.lost, this.#host.logger);
+          warnOfLeftovers(slot.run, leftovers, this.#owner.logger);
+          warnOfLostEnd(slot.run, ending.lost, this.#owner.logger);
         },
       });
     } catch (error) {
-      if (this.#host.term !== term || slot.executor !== executor) return;
+      if (this.#owner.term !== term || slot.executor !== executor) return;
       const { consumedThrough } = executor;
       const failure = failureOf(error);
       const command = { type: "RunFail", workflowId, runId, failure, consumedThrough } as const;
@@ -143,13 +143,13 @@ export class RunEnds {
     if (deadline === null) return start;
     return {
       ...start,
-      runTimeoutMs: Math.max(1, Math.ceil(deadline - this.#host.machineTimeNow())),
+      runTimeoutMs: Math.max(1, Math.ceil(deadline - this.#owner.machineTimeNow())),
     };
   }
 
   /** Starts a new trace for the next run, linked to that of this one. Otherwise a workflow that never ends would have one endless trace. */
   #traced(start: RunStart, { run, trace: link }: RunSlot): RunStart {
-    const { logger, nodeId, knownLevel } = this.#host;
+    const { logger, nodeId, knownLevel } = this.#owner;
     const tracing = activeTracing(logger);
     const trace = tracing?.leaderStart(
       { ...start, runNumber: run.runNumber + 1 },
@@ -174,12 +174,12 @@ export class RunEnds {
 
   /** Marks the run as closing, so that a stream of signals cannot keep it alive after its function has returned. */
   #close(slot: RunSlot, executor: RunExecutor): void {
-    const { term, knownLevel } = this.#host;
+    const { term, knownLevel } = this.#owner;
     if (slot.run.is("closing") || slot.closingIn === term || knownLevel < RULES_1_LEVEL) {
       return;
     }
     slot.closingIn = term;
-    this.#host.proposeOwn(
+    this.#owner.proposeOwn(
       slot,
       { type: "RunClosing", ...refOf(slot) },
       {
@@ -203,7 +203,7 @@ export class RunEnds {
       type: "value",
       payload: encodePayload(null, { field: key, limitBytes: 100 }),
     } as const;
-    this.#host.proposeOwn(slot, { type: "Checkpoint", ...refOf(slot), key, outcome }, NO_OWNER);
+    this.#owner.proposeOwn(slot, { type: "Checkpoint", ...refOf(slot), key, outcome }, NO_OWNER);
     return null;
   }
 }
@@ -224,8 +224,6 @@ function isNotReached(outcome: ProposalOutcome & { readonly type: "committed" })
   const { result } = outcome;
   return result.type === "ignored" && result.reason === "notReached";
 }
-
-// ---- continue-as-new
 
 interface NextStartsOptions {
   readonly state: StateReader;
@@ -257,7 +255,7 @@ class NextStarts {
   ): RunStart | Promise<RunStart> {
     const { registry, payloadBytesMax: limitBytes, historyLimits } = this.#options;
     const { workflowId, workflowName } = run;
-    const { workflowVersion, input: given } = ending;
+    const { workflowVersion, input: raw } = ending;
     const first = this.#startOf(run);
     const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
       first;
@@ -303,9 +301,9 @@ class NextStarts {
       };
     };
     const schema = definition?.input;
-    if (schema === undefined || !ending.validates) return start(given);
+    if (schema === undefined || !ending.validates) return start(raw);
     const field = "ctx.continueAsNew: input";
-    return withValidated({ schema, field }, decodePayload(given, field), (value) =>
+    return withValidated({ schema, field }, decodePayload(raw, field), (value) =>
       start(encodeChecked(value, { field, limitBytes }).payload),
     );
   }
@@ -328,8 +326,6 @@ function idAfter(runId: Uint8Array): Uint8Array {
   const hash = createHash("sha256").update(runId).update("continue as new").digest();
   return new Uint8Array(hash.subarray(0, ID_BYTES));
 }
-
-// ---- warnings about unfinished work, which is rarely intended
 
 /** The unfinished work of a run. */
 interface Leftovers {

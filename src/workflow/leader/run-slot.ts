@@ -8,7 +8,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import type { RunMetadata } from "../execution/function-call.ts";
+import type { RunMetadata } from "../execution/function-execution.ts";
 import { RunProgress } from "../execution/run-progress.ts";
 import type { EvictedStep } from "./backlog.ts";
 import type { Task } from "./task.ts";

@@ -1,5 +1,5 @@
 /** The channel between a leader and the workers that run steps for it. */
-import type { Members } from "../../model/members.ts";
+import type { Members } from "../../model/commands/members.ts";
 
 /** Request types: `steps` goes from a leader to a worker, `stepReports` the other way. */
 export type StepMethod = "steps" | "stepReports";

@@ -4,12 +4,12 @@
  *
  * Invariant: such a step gets another attempt only if it has a compensation and may have taken effect. The compensation needs the result.
  */
-import type { Outcome } from "../../model/command.ts";
+import type { Outcome } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import type { Operation } from "../execution/operation.ts";
 import { isTimeout } from "./failure-log.ts";
-import { interruption, reportFailure, type Task, type TaskHost } from "./task.ts";
+import { interruption, reportFailure, type Task, type TaskOwner } from "./task.ts";
 
 /** How long a cancelled step without a `timeout` is waited for, in ms. */
 const WAIT_MS = 30_000;
@@ -25,18 +25,18 @@ export function mayStartAttempt({ stoppedBy, work }: Operation, attempt: number)
 /** The leader's decisions on one stopped step. */
 export class StepStop {
   readonly #task: Task;
-  readonly #host: TaskHost;
+  readonly #owner: TaskOwner;
   #timer: TimerHandle | null = null;
 
-  constructor(task: Task, host: TaskHost) {
+  constructor(task: Task, owner: TaskOwner) {
     this.#task = task;
-    this.#host = host;
+    this.#owner = owner;
   }
 
   /** Starts the time limit of a cancelled step. Returns false if it has been started. */
   limitWait(timeoutMs: number | null, expired: () => void): boolean {
     if (this.#timer !== null) return false;
-    this.#timer = this.#host.scheduler.setTimeout(expired, timeoutMs ?? WAIT_MS);
+    this.#timer = this.#owner.scheduler.setTimeout(expired, timeoutMs ?? WAIT_MS);
     return true;
   }
 
@@ -61,11 +61,11 @@ export class StepStop {
     const isTimedOut = isTimeout(errorOf(outcome.failure));
     const isCancelled =
       this.#task.operation.scope.cancelledBy !== null || outcome.failure.code === "ERR_CANCELLED";
-    if (lost !== "none" || isTimedOut) this.#host.failures.outcomeUnknown(this.#task);
-    else if (!isCancelled) reportFailure(this.#task, this.#host, outcome);
+    if (lost !== "none" || isTimedOut) this.#owner.failures.outcomeUnknown(this.#task);
+    else if (!isCancelled) reportFailure(this.#task, this.#owner, outcome);
   }
 
   clear(): void {
-    if (this.#timer !== null) this.#host.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#owner.scheduler.clearTimeout(this.#timer);
   }
 }

@@ -11,13 +11,13 @@
 
 import { createHash } from "node:crypto";
 import type { PendingOperation } from "../../machine/effects.ts";
-import { type Failure, ID_BYTES, type Outcome } from "../../model/command.ts";
+import { type Failure, ID_BYTES, type Outcome } from "../../model/commands/command.ts";
+import type { NotStartedReason, StepAssignment } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
-import type { NotStartedReason, StepAssignment } from "../../model/step-messages.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
 import {
   type AttemptEnd,
-  type AttemptHost,
+  type AttemptOwner,
   StepAttempt,
   totalLeftMs,
 } from "../attempt/step-attempt.ts";
@@ -30,7 +30,7 @@ import {
   type StepBefore,
   StepRetries,
 } from "../attempt/step-retries.ts";
-import type { StepRun, StepRunHost } from "../attempt/step-run.ts";
+import type { StepRun, StepRunOwner } from "../attempt/step-run.ts";
 import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
 import { notStartedNote, type StepRemains, takeEvictedStep } from "./backlog.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
@@ -53,8 +53,8 @@ import {
   reportFailure,
   stepOutcome,
   type Task,
-  type TaskHost,
   type TaskOptions,
+  type TaskOwner,
 } from "./task.ts";
 import { timedOperation } from "./timers.ts";
 import type { StepPlacement } from "./workers.ts";
@@ -80,13 +80,13 @@ type TaskState =
   | "abandoned";
 
 /** The leader's work on one step. */
-export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttemptOwner {
+export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
   operation: Operation;
   isKnownSlow = false;
   inFlightAt: number | null = null;
-  readonly #host: TaskHost;
+  readonly #owner: TaskOwner;
   #work: StepWork;
   #state: TaskState = "ready";
   /** The attempt in flight; null unless the task is running. */
@@ -114,14 +114,14 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   #stop: StepStop | null = null;
   #lost: LostAttempt = "none";
 
-  constructor({ slot, operation, term, host }: TaskOptions, work: StepWork) {
+  constructor({ slot, operation, term, owner }: TaskOptions, work: StepWork) {
     this.slot = slot;
     this.term = term;
-    this.#host = host;
+    this.#owner = owner;
     this.operation = operation;
     this.#work = work;
     const evicted = slot.evictedSteps === null ? null : takeEvictedStep(slot, operation.key);
-    this.#placement = evicted?.placement ?? host.workers.placementOf(this, work);
+    this.#placement = evicted?.placement ?? owner.workers.placementOf(this, work);
     if (evicted === null) return;
     evicted.placement.task = this;
     this.#isMarkedNotStarted = evicted.note === "proposed";
@@ -175,7 +175,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   stop(): void {
     if (this.hasEnded) return;
-    const stop = (this.#stop ??= new StepStop(this, this.#host));
+    const stop = (this.#stop ??= new StepStop(this, this.#owner));
     const { cancelledBy } = this.operation.scope;
     const attempt = this.#attempt;
     const expired = (): void => {
@@ -205,10 +205,10 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     if (!this.#isBeforeAttempt || !this.#needsNote()) return;
     this.#isMarkedNotStarted = true;
     this.#hasRows = true;
-    this.#host.attemptStartRecorded(this);
-    this.#host.propose(notStartedNote(this.slot, this.operation.key), this, {
+    this.#owner.attemptStartRecorded(this);
+    this.#owner.propose(notStartedNote(this.slot, this.operation.key), this, {
       proposalSettled: () => {
-        if (this.#isBeforeAttempt) this.#host.attemptSettled(this);
+        if (this.#isBeforeAttempt) this.#owner.attemptSettled(this);
       },
     });
   }
@@ -224,7 +224,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   maybeLongRunning(): void {
     if (!(this.#attempt instanceof StepAttempt)) return;
     const elapsedMs = this.#elapsedMs.bind(this);
-    const known = { host: this.#host, work: this.#work, placement: this.#placement, elapsedMs };
+    const known = { owner: this.#owner, work: this.#work, placement: this.#placement, elapsedMs };
     this.#attempt = outliveTerm(this, this.#attempt, known) ?? this.#attempt;
     if (this.#attempt instanceof StepAttempt) return;
     this.#hasRows = true;
@@ -243,15 +243,15 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#stop?.clear();
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#host.workers.leave(this.#placement);
-    this.#host.attemptSettled(this);
+    this.#owner.workers.leave(this.#placement);
+    this.#owner.attemptSettled(this);
     attempt?.abandon(reason);
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
     // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
     if (outcome.type !== "committed") this.#becomeAbandoned();
-    if (this.#attempt === null) this.#host.attemptSettled(this);
+    if (this.#attempt === null) this.#owner.attemptSettled(this);
   }
 
   // ---- attempt callbacks
@@ -260,9 +260,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#tookMs = tookMs;
     this.#attempt = null;
     if (this.#lost === "latest") this.#lost = "earlier";
-    if (this.#placement !== null) this.#host.workers.leave(this.#placement);
+    if (this.#placement !== null) this.#owner.workers.leave(this.#placement);
     if (end.type === "returned") {
-      this.#becomeProposed(stepOutcome(this.operation, end.value, this.#host.payloadBytesMax));
+      this.#becomeProposed(stepOutcome(this.operation, end.value, this.#owner.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
     else this.#fail(end.error, number);
   }
@@ -276,7 +276,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   heartbeatBefore(): Uint8Array | null {
-    return this.#beats?.last ?? this.#host.recordOf(this)?.lastHeartbeat ?? null;
+    return this.#beats?.last ?? this.#owner.recordOf(this)?.lastHeartbeat ?? null;
   }
 
   saveHeartbeat(): Promise<unknown> | undefined {
@@ -291,10 +291,10 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   remoteLongRunning(attempt: RemoteAttempt): void {
-    if (this.#attempt !== attempt || attempt.isWorkerRecorded || !this.#host.hasMoreToReport)
+    if (this.#attempt !== attempt || attempt.isWorkerRecorded || !this.#owner.hasMoreToReport)
       return;
     this.#hasRows = true;
-    recordWorker(this, this.#host, attempt);
+    recordWorker(this, this.#owner, attempt);
   }
 
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void {
@@ -306,7 +306,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       this.#notStarted(attempt, end.why);
       return;
     }
-    this.#host.workers.leave(this.#placement);
+    this.#owner.workers.leave(this.#placement);
     const isLost = end.type !== "outcome" && end.type !== "retry" && end.type !== "outOfTime";
     if (isLost) this.#lost = "latest";
     else if (this.#lost === "latest") this.#lost = "earlier";
@@ -337,7 +337,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       if (this.#work.settings.isAtMostOnce ? isRecorded : this.#mayHaveStarted)
         this.#lost = "latest";
     }
-    const longRunning = known === undefined ? null : reattach(known, this.#host, this.#placement);
+    const longRunning = known === undefined ? null : reattach(known, this.#owner, this.#placement);
     if (longRunning === null) return;
     this.#hasRows = true;
     this.#recordedAttempt = longRunning;
@@ -347,18 +347,18 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   /** Acquires a worker and returns true, unless the step has to wait or is out of time. */
   #mayStart(known: PendingOperation | undefined): boolean {
-    const host = this.#host;
+    const owner = this.#owner;
     const placement = this.#placement;
     const leftMs = this.#totalLeftMs();
     const retry = known && timedOperation(this.slot.run, this.operation.key);
     // An attempt whose start is recorded counts as started, so a pause does not stop it.
     if (this.slot.isPaused && this.#recordedAttempt === null) this.#becomePaused();
     else if (leftMs === 0)
-      this.#becomeProposed(lateOutcome(this, host, { work: this.#work, placement }));
-    else if (retry !== undefined && retry.deadline > host.machineTimeNow())
+      this.#becomeProposed(lateOutcome(this, owner, { work: this.#work, placement }));
+    else if (retry !== undefined && retry.deadline > owner.machineTimeNow())
       this.#becomeRetryDelay();
-    else if (host.mayStart(this))
-      return placement === null || host.workers.acquire(placement, leftMs);
+    else if (owner.mayStart(this))
+      return placement === null || owner.workers.acquire(placement, leftMs);
     return false;
   }
 
@@ -397,13 +397,13 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   /** The worker did not start the attempt: offer the same attempt again. */
   #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
-    const { workers } = this.#host;
+    const { workers } = this.#owner;
     if (this.#placement !== null) workers.refused(this.#placement, why);
     this.#becomeReady();
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;
-    this.#host.attemptSettled(this);
-    this.#host.inTurn(this, () => {
+    this.#owner.attemptSettled(this);
+    this.#owner.inTurn(this, () => {
       this.start();
     });
   }
@@ -418,12 +418,12 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   #heartbeats(): Heartbeats {
-    this.#beats ??= new Heartbeats(this.#host, (details) => {
+    this.#beats ??= new Heartbeats(this.#owner, (details) => {
       const { key } = this.operation;
       const command = { key, attempt: this.attempts, details, ...refOf(this.slot) };
       this.#hasRows = true;
       this.#beatStored = new Promise((proposalSettled) => {
-        this.#host.propose({ type: "StepHeartbeat", ...command }, this, { proposalSettled });
+        this.#owner.propose({ type: "StepHeartbeat", ...command }, this, { proposalSettled });
       });
     });
     return this.#beats;
@@ -449,14 +449,14 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     else if (this.#isMarkedNotStarted && this.operation.outlivesCancel)
       this.#becomeRecordingStart(1, false);
     else {
-      if (this.#isMarkedNotStarted) clearNotStartedNote(this, this.#host);
+      if (this.#isMarkedNotStarted) clearNotStartedNote(this, this.#owner);
       this.#becomeRunning(1);
     }
   }
 
   #failed(attempt: number, error: unknown): void {
     const { slot, operation } = this;
-    this.#retries ??= new StepRetries(this.#host, operation);
+    this.#retries ??= new StepRetries(this.#owner, operation);
     const failure = failureOf(error);
     const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
     const decision = this.#retries.decide(this.#work, failed);
@@ -471,12 +471,12 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#becomeRetryDelay();
     this.#hasRows = true;
     const report = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
-    this.#host.failures.attemptFailed(this, report);
+    this.#owner.failures.attemptFailed(this, report);
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
     const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
     const ref = { ...refOf(this.slot), key: this.operation.key };
-    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#host) };
-    this.#host.propose({ type: "StepAttemptFailed", ...command }, this, this);
+    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#owner) };
+    this.#owner.propose({ type: "StepAttemptFailed", ...command }, this, this);
   }
 
   #fail(cause: unknown, attempts: number): void {
@@ -485,7 +485,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   /** Returns the time since the step was called or its run last resumed, in ms. */
   #elapsedMs(): number {
-    return Math.max(0, this.#host.machineTimeNow() - this.operation.counted.since);
+    return Math.max(0, this.#owner.machineTimeNow() - this.operation.counted.since);
   }
 
   /** Reads the clock only if the step has a total timeout. */
@@ -504,28 +504,28 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   /** Holds the step until the run resumes, and marks it as not started for a later leader. */
   #becomePaused(): void {
     this.#state = "paused";
-    this.#host.workers.leave(this.#placement);
+    this.#owner.workers.leave(this.#placement);
     this.markNotStarted();
   }
 
   #becomeRecordingStart(attempt: number, interrupted: boolean): void {
     this.#state = "recordingStart";
     this.#hasRows = true;
-    this.#host.attemptStartRecorded(this);
+    this.#owner.attemptStartRecorded(this);
     const settled = (result: StartResult): void => {
       if (result === "termEnded") this.#becomeAbandoned();
-      if (this.#state === "abandoned" || result === "paused") this.#host.attemptSettled(this);
+      if (this.#state === "abandoned" || result === "paused") this.#owner.attemptSettled(this);
       if (this.hasEnded) return;
       if (result === "paused") return this.#becomePaused();
       this.#newest = attempt;
       this.#recordedAttempt = attempt;
-      this.#host.inTurn(this, () => {
+      this.#owner.inTurn(this, () => {
         if (this.#state !== "recordingStart") return;
         this.#becomeReady();
         this.start();
       });
     };
-    recordAttemptStart(this, this.#host, { attempt, interrupted, settled });
+    recordAttemptStart(this, this.#owner, { attempt, interrupted, settled });
   }
 
   #becomeRunning(number: number, isWorkerRecorded = false): void {
@@ -534,13 +534,13 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#newest = number;
     this.#recordedAttempt = null;
     this.#tookMs = 0;
-    const host = this.#host;
+    const owner = this.#owner;
     const work = this.#work;
-    host.attemptStarted(this);
+    owner.attemptStarted(this);
     const worker = this.#placement?.remoteWorker ?? null;
     if (worker !== null) {
       const elapsedMs = this.#elapsedMs.bind(this);
-      const options = { host, work, number, isStartRecorded, isWorkerRecorded, elapsedMs };
+      const options = { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs };
       this.#attempt = remoteAttempt(this, options, worker);
       return;
     }
@@ -551,11 +551,11 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       work,
       attempt: number,
       term: this.term,
-      node: host,
-      scheduler: host.scheduler,
+      node: owner,
+      scheduler: owner.scheduler,
       totalLeftMs: this.#totalLeftMs(),
       slot: this.slot,
-      host: this,
+      owner: this,
     });
     this.#attempt = attempt;
     attempt.start();
@@ -570,7 +570,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     const paused = (): void => {
       if (this.#state === "pausingRun") this.#retry(retry, true);
     };
-    pauseRunOf(this, this.#host, { ...retry, paused });
+    pauseRunOf(this, this.#owner, { ...retry, paused });
   }
 
   #becomeRetryDelay(): void {
@@ -581,15 +581,19 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     if (this.#state === "abandoned") return;
     this.#state = "proposed";
     this.#beats?.stop();
-    if (this.#placement !== null) this.#host.workers.leave(this.#placement);
+    if (this.#placement !== null) this.#owner.workers.leave(this.#placement);
     if (this.#stop !== null) this.#stop.ended(outcome, this.#lost);
-    else if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
+    else if (outcome.type === "failure") reportFailure(this, this.#owner, outcome);
     const { run, runId } = this.slot;
     const { key } = this.operation;
-    const tookMs = reportedDuration(this.#tookMs, this.#host);
+    const tookMs = reportedDuration(this.#tookMs, this.#owner);
     // No spread, because this runs for every step.
     const { workflowId } = run;
-    this.#host.propose({ type: "Checkpoint", workflowId, runId, key, outcome, tookMs }, this, this);
+    this.#owner.propose(
+      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs },
+      this,
+      this,
+    );
   }
 
   #becomeAbandoned(): void {
@@ -598,22 +602,20 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 }
 
-// ---- recording the start of an attempt
-
 /** The result of recording a start. `paused`: the run was paused first. */
 type StartResult = "recorded" | "paused" | "termEnded";
 
 /** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
 function recordAttemptStart(
   task: Task,
-  host: TaskHost,
+  owner: TaskOwner,
   {
     settled,
     ...attempt
   }: { attempt: number; interrupted: boolean; settled: (result: StartResult) => void },
 ): void {
   const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
-  host.propose({ type: "StepAttemptStarted", ...command }, task, {
+  owner.propose({ type: "StepAttemptStarted", ...command }, task, {
     proposalSettled: (outcome) => {
       settled(startResultOf(outcome));
     },
@@ -626,8 +628,6 @@ function startResultOf(outcome: ProposalOutcome): StartResult {
   return result.type === "ignored" && result.reason === "paused" ? "paused" : "recorded";
 }
 
-// ---- pausing a run
-
 /** Maximum length of the error text in a pause reason. */
 const TEXT_MAX = 500;
 
@@ -637,7 +637,7 @@ const TEXT_MAX = 500;
  */
 function pauseRunOf(
   task: Task,
-  host: TaskHost,
+  owner: TaskOwner,
   { attempt, failure, paused }: { attempt: number; failure: Failure; paused: () => void },
 ): void {
   const { slot, operation } = task;
@@ -650,7 +650,7 @@ function pauseRunOf(
   const count = attempt === 1 ? "1 attempt" : `${attempt} attempts`;
   const reason = `step ${JSON.stringify(name)} failed after ${count}: ${error}`;
   const call = { workflowId, runNumber: slot.run.runNumber, requestId, reason, stepKey: key };
-  host.propose({ type: "Pause", ...call }, task, {
+  owner.propose({ type: "Pause", ...call }, task, {
     proposalSettled: (outcome) => {
       if (outcome.type === "committed") paused();
     },
@@ -661,19 +661,17 @@ function pauseRunOf(
  * Removes the not-started note when the step starts after all. The caller does not wait for the commit, so that a held step starts before
  * later ones.
  */
-function clearNotStartedNote(task: Task, host: TaskHost): void {
+function clearNotStartedNote(task: Task, owner: TaskOwner): void {
   const command = { ...refOf(task.slot), key: task.operation.key };
-  host.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
+  owner.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
 }
 
-// ---- creating remote attempts
-
 /** The task that owns an attempt. */
-type AttemptOwner = Task & StepRunHost & RemoteAttemptOwner;
+type AttemptTask = Task & StepRunOwner & RemoteAttemptOwner;
 
 /** The parameters of a new attempt. */
 interface NewAttempt {
-  readonly host: TaskHost;
+  readonly owner: TaskOwner;
   readonly work: StepWork;
   readonly number: number;
   /** True if the attempt's start is in the log. */
@@ -686,8 +684,8 @@ interface NewAttempt {
 
 /** Assigns an attempt to a worker. */
 function remoteAttempt(
-  task: AttemptOwner,
-  { host, ...attempt }: NewAttempt,
+  task: AttemptTask,
+  { owner, ...attempt }: NewAttempt,
   worker: RemoteWorker,
 ): RemoteAttempt {
   return new RemoteAttempt({
@@ -696,21 +694,19 @@ function remoteAttempt(
     worker,
     operation: task.operation,
     lastHeartbeat: task.heartbeatBefore(),
-    scheduler: host.scheduler,
+    scheduler: owner.scheduler,
     owner: task,
   });
 }
 
-// ---- long-running attempts
-
 /** Records the worker of a long-running attempt in the log, so that the next leader waits for it there. */
 function recordWorker(
   task: Task,
-  host: TaskHost,
+  owner: TaskOwner,
   { number: attempt, replicaId }: Pick<RemoteAttempt, "number" | "replicaId">,
 ): void {
   const command = { key: task.operation.key, attempt, replicaId, ...refOf(task.slot) };
-  host.propose({ type: "StepPlaced", ...command }, task, NO_OWNER);
+  owner.propose({ type: "StepPlaced", ...command }, task, NO_OWNER);
 }
 
 /**
@@ -719,12 +715,12 @@ function recordWorker(
  */
 function reattach(
   known: PendingOperation,
-  host: TaskHost,
+  owner: TaskOwner,
   placement: StepPlacement | null,
 ): number | null {
   const longRunning = longRunningAttempt(known);
   if (longRunning === null || placement === null) return null;
-  return host.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
+  return owner.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
 // A long-running attempt that the leader started itself is handed to its node's worker side (workflow/worker/). From then on it is like a
@@ -746,7 +742,7 @@ export interface OwnAttempt {
 
 /** The context of an attempt that may be long-running. */
 interface MaybeLongRunning {
-  readonly host: TaskHost;
+  readonly owner: TaskOwner;
   readonly work: StepWork;
   readonly placement: StepPlacement | null;
   /** Returns the time since the step was called or its run last resumed, in ms. */
@@ -758,13 +754,13 @@ interface MaybeLongRunning {
  * recorded workers.
  */
 function outliveTerm(
-  task: AttemptOwner,
+  task: AttemptTask,
   attempt: StepAttempt,
   { placement, ...known }: MaybeLongRunning,
 ): RemoteAttempt | null {
-  const { host, work, elapsedMs } = known;
+  const { owner, work, elapsedMs } = known;
   const { number, tookMs } = attempt;
-  if (tookMs < LONG_RUNNING_MS || placement === null || !host.hasMoreToReport) return null;
+  if (tookMs < LONG_RUNNING_MS || placement === null || !owner.hasMoreToReport) return null;
   const { slot, operation, term } = task;
   const assignment: StepAssignment = {
     ...refOf(slot),
@@ -776,7 +772,7 @@ function outliveTerm(
     lastHeartbeat: task.heartbeatBefore(),
     isPlaced: true,
   };
-  const worker = host.workers.detachAttempt(placement, {
+  const worker = owner.workers.detachAttempt(placement, {
     attempt,
     slot,
     operation,
@@ -787,6 +783,6 @@ function outliveTerm(
   if (worker === null) return null;
   const longRunning = { ...known, number, isStartRecorded: true, isWorkerRecorded: true };
   const placed = remoteAttempt(task, longRunning, worker);
-  recordWorker(task, host, placed);
+  recordWorker(task, owner, placed);
   return placed;
 }

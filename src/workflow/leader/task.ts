@@ -11,7 +11,7 @@ import {
   TypeNotRegisteredError,
 } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
-import type { Command, Outcome } from "../../model/command.ts";
+import type { Command, Outcome } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { OperationRecord } from "../../model/run-record.ts";
 import {
@@ -24,7 +24,7 @@ import type { Scheduler } from "../../util/scheduler.ts";
 import type { AttemptProgress } from "../attempt/step-attempt.ts";
 import { totalTimeout } from "../attempt/step-attempt.ts";
 import type { StepNode } from "../attempt/step-run.ts";
-import type { Operation, SendHost, StepWork } from "../execution/operation.ts";
+import type { Operation, SendOwner, StepWork } from "../execution/operation.ts";
 import type { StepRemains } from "./backlog.ts";
 import type { FailureLog } from "./failure-log.ts";
 import type { ProposalOwner } from "./proposals.ts";
@@ -35,7 +35,7 @@ export interface TaskOptions {
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly term: number;
-  readonly host: TaskHost;
+  readonly owner: TaskOwner;
 }
 
 /** The leader's work on one operation. */
@@ -90,14 +90,14 @@ export interface Task {
 }
 
 /** The part of the dispatcher that tasks use. */
-export interface TaskHost extends StepNode {
+export interface TaskOwner extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
   readonly workers: Workers;
   /** Used to build calls to other runs. */
-  readonly sends: SendHost;
+  readonly sends: SendOwner;
   /** Logs failed attempts and steps. */
   readonly failures: FailureLog;
   /** True if all members support attempt durations and recorded workers in commands. */
@@ -180,14 +180,14 @@ export function interruption({ name: stepName }: Operation, interruptions: numbe
 /** Returns the outcome of a step whose total timeout expired before the next attempt started. */
 export function lateOutcome(
   task: Task,
-  host: TaskHost,
+  owner: TaskOwner,
   {
     work,
     placement,
   }: { readonly work: StepWork; readonly placement: Pick<StepPlacement, "waitsFor"> | null },
 ): Outcome {
   const { operation } = task;
-  const attempts = startedAttempts(task, host);
+  const attempts = startedAttempts(task, owner);
   // An at-most-once step that was already started may have run. The workflow must learn that rather than the timeout.
   const isInterrupted = work.settings.isAtMostOnce && task.attempts === 0 && attempts > 0;
   if (isInterrupted) return interruption(operation, 1);
@@ -198,22 +198,22 @@ export function lateOutcome(
 /** Logs the permanent failure of a step. */
 export function reportFailure(
   task: Task,
-  host: TaskHost,
+  owner: TaskOwner,
   { failure }: Extract<Outcome, { readonly type: "failure" }>,
 ): void {
-  host.failures.stepFailed(task, { attempts: startedAttempts(task, host), failure });
+  owner.failures.stepFailed(task, { attempts: startedAttempts(task, owner), failure });
 }
 
 /** Returns the number of attempts started, including those of earlier leaders. */
-function startedAttempts(task: Task, host: TaskHost): number {
+function startedAttempts(task: Task, owner: TaskOwner): number {
   if (task.attempts > 0) return task.attempts;
-  const { attempt = 0, startedAttempt = 0 } = host.recordOf(task) ?? {};
+  const { attempt = 0, startedAttempt = 0 } = owner.recordOf(task) ?? {};
   return Math.max(attempt, startedAttempt);
 }
 
 /** Returns the duration for a command. It is omitted below one millisecond, and while some member does not support it. */
-export function reportedDuration(tookMs: number, host: TaskHost): number | undefined {
-  return tookMs > 0 && host.hasMoreToReport ? tookMs : undefined;
+export function reportedDuration(tookMs: number, owner: TaskOwner): number | undefined {
+  return tookMs > 0 && owner.hasMoreToReport ? tookMs : undefined;
 }
 
 /** Whether an earlier task of a step, on any node, may have started an attempt that has not ended. */

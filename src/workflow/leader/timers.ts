@@ -126,8 +126,6 @@ export class DueTimers {
   };
 }
 
-// ---- the heap
-
 /** An operation that waits for a time. */
 interface TimedOperation extends PendingOperation {
   /** Machine time in ms. */

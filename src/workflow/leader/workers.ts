@@ -8,8 +8,8 @@
 
 import type { StepQueue } from "../../api/queue.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
-import type { NotStartedReason, StepReports } from "../../model/step-messages.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import type { NotStartedReason, StepReports } from "../../model/commands/step-messages.ts";
 import { QueueMap } from "../../util/queue-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { longRunningAttempt } from "../attempt/step-retries.ts";
@@ -432,8 +432,6 @@ export class Workers {
   }
 }
 
-// ---- workers
-
 /** A node that can run attempts, as the leader sees it: the leader itself or another node. */
 export interface StepWorker {
   /** True for the leader itself. */
@@ -462,8 +460,6 @@ function leastBusy<P extends StepWorker>(workers: Iterable<P>): P | null {
   }
   return best;
 }
-
-// ---- placement
 
 /** The part of a task that is used while its step waits. */
 export interface WaitingTask extends Pick<Task, "slot" | "start" | "markNotStarted"> {
@@ -657,8 +653,6 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
     return first;
   }
 }
-
-// ---- steps inherited from an earlier term
 
 /** Maximum time for which a run that is blocked, or whose definition is missing, holds up the step queues, in ms. */
 const WAIT_MS = 1000;

@@ -4,15 +4,16 @@
  *
  * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
+
+import type { ReportedEnd, StepAssignment } from "../../model/commands/step-messages.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { RunName } from "../../model/state-keys.ts";
-import type { ReportedEnd, StepAssignment } from "../../model/step-messages.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
 import {
   type AttemptEnd,
-  type AttemptHost,
+  type AttemptOwner,
   type AttemptProgress,
   StepAttempt,
   totalLeftMs,
@@ -59,7 +60,7 @@ interface Started {
 }
 
 /** An attempt that this node runs for a leader. */
-export class AssignedAttempt implements AttemptHost {
+export class AssignedAttempt implements AttemptOwner {
   readonly #options: AssignedAttemptOptions;
   /** The latest assignment from the leader that waits for it. */
   #assignment: StepAssignment;
@@ -157,7 +158,7 @@ export class AssignedAttempt implements AttemptHost {
       term: this.leader.term,
       totalLeftMs: totalLeftMs(work, this.#elapsedMs()),
       slot,
-      host: this,
+      owner: this,
     });
     this.#started = { run: slot.run, work };
     this.#attempt = current;
@@ -237,7 +238,7 @@ export class AssignedAttempt implements AttemptHost {
     this.#options.report(this, { type: "lasts" }, 0);
   }
 
-  // ---- StepRunHost
+  // ---- StepRunOwner
 
   beat(step: StepRun, details: unknown): void {
     const current = this.#attempt;

@@ -8,7 +8,7 @@
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { levelOfPayloads, PAYLOAD_LEVEL } from "../../model/command-levels.ts";
+import { levelOfPayloads, PAYLOAD_LEVEL } from "../../model/commands/command-levels.ts";
 import {
   decodeStepAssignments,
   encodeAssignmentsAnswer,
@@ -17,10 +17,10 @@ import {
   type StepAssignment,
   type StepAssignments,
   type StepReport,
-} from "../../model/step-messages.ts";
+} from "../../model/commands/step-messages.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { TurnWork } from "../execution/executor-host.ts";
+import type { TurnWork } from "../execution/executor-owner.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import type { StepLink } from "../leader/step-link.ts";
 import { mayStartAttempt } from "../leader/step-stop.ts";
@@ -275,8 +275,8 @@ export class AssignedSteps {
       assignment,
       leader,
       untilMs,
-      report: (told, what, tookMs) => {
-        this.#reportAttempt(told, { what, tookMs });
+      report: (listeners, what, tookMs) => {
+        this.#reportAttempt(listeners, { what, tookMs });
       },
       ended: () => {
         this.count -= 1;
@@ -428,9 +428,9 @@ export class AssignedSteps {
 
   #checkDrained(): void {
     if (this.#onDrained.length === 0 || this.count > 0) return;
-    const told = this.#onDrained;
+    const listeners = this.#onDrained;
     this.#onDrained = [];
-    for (const onDrained of told) onDrained();
+    for (const onDrained of listeners) onDrained();
   }
 }
 
@@ -483,8 +483,6 @@ function nameOf(runId: Uint8Array): string {
   return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1");
 }
 
-// ---- lease tokens
-
 /** Size of an encoded time. */
 const TIME_BYTES = 8;
 
@@ -518,8 +516,6 @@ class LeaseTokens {
     return new DataView(quote.buffer, quote.byteOffset).getFloat64(0) + contactLeftMs;
   }
 }
-
-// ---- reports
 
 interface StepReporterOptions {
   readonly group: number;
@@ -632,9 +628,9 @@ class StepReporter {
   }
 
   #idle(): void {
-    const told = this.#onIdle;
+    const listeners = this.#onIdle;
     this.#onIdle = [];
-    for (const resolve of told) resolve();
+    for (const resolve of listeners) resolve();
   }
 }
 

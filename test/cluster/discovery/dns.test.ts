@@ -49,8 +49,8 @@ afterEach(async () => {
 
 async function look(choice: Partial<DnsDiscoveryChoice>): Promise<() => string[]> {
   const { port } = server.address();
-  const given = { type: "dns", name: "", refresh: 20, servers: [`127.0.0.1:${port}`], ...choice };
-  const [open] = checkDiscovery(given as DnsDiscoveryChoice, {
+  const options = { type: "dns", name: "", refresh: 20, servers: [`127.0.0.1:${port}`], ...choice };
+  const [open] = checkDiscovery(options as DnsDiscoveryChoice, {
     clusterName: "shop",
     environment: {},
   });

@@ -23,7 +23,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function begin(nodeId: string, cluster: string, port: number): Promise<Discovery> {
+async function start(nodeId: string, cluster: string, port: number): Promise<Discovery> {
   const place = { clusterName: cluster, environment: {} };
   const choice = { type: "mdns", interface: "127.0.0.1", port } as const;
   const [make] = checkDiscovery(choice, place);
@@ -44,9 +44,9 @@ function names(discovery: Discovery): string {
 
 test("nodes of one cluster find each other, and forget a node that sends a goodbye packet", async () => {
   const port = await freePort();
-  const amber = await begin("amber", "shop", port);
-  const birch = await begin("birch", "shop", port);
-  const other = await begin("cedar", "bank", port);
+  const amber = await start("amber", "shop", port);
+  const birch = await start("birch", "shop", port);
+  const other = await start("cedar", "bank", port);
   await vi.waitFor(() => {
     expect([names(amber), names(birch)]).toEqual(["amber,birch", "amber,birch"]);
   }, EVENTUALLY);

@@ -2,8 +2,6 @@
 
 import type { AppliedBatch } from "../../../src/machine/batch-changes.ts";
 import { Machine } from "../../../src/machine/machine.ts";
-import type { AttributeValue } from "../../../src/model/attribute.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
 import {
   type Admit,
   type CallRef,
@@ -16,9 +14,11 @@ import {
   type RunStart,
   type SeqRange,
   type Signal,
-} from "../../../src/model/command.ts";
+} from "../../../src/model/commands/command.ts";
 import { failureOf } from "../../../src/model/failure.ts";
+import type { AttributeValue } from "../../../src/model/state/attribute.ts";
 import { encodePayload } from "../../../src/model/values/payload-codec.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import { loadMachine, MemoryState } from "./memory-state.ts";
 
 export const FAILURE: Failure = { ...failureOf(new Error("no")), stack: "" };
@@ -41,9 +41,9 @@ function ref({ workflowId = "order-1", run = 1 }: Run): { workflowId: string; ru
 }
 
 export function start(
-  given: Run & Partial<Omit<RunStart, "type" | "runId">> & { request?: number } = {},
+  options: Run & Partial<Omit<RunStart, "type" | "runId">> & { request?: number } = {},
 ): Command {
-  const { run, request = 100 + (run ?? 1), ...rest } = given;
+  const { run, request = 100 + (run ?? 1), ...rest } = options;
   return {
     type: "RunStart",
     requestId: id(request),
@@ -53,46 +53,46 @@ export function start(
     ifRunning: "useExisting",
     ifClosed: "useExisting",
     ...rest,
-    ...ref(given),
+    ...ref(options),
   };
 }
 
-export function checkpoint(key: string, given: Run & { value?: unknown } = {}): Command {
-  const outcome = { type: "value", payload: payload(given.value ?? key) } as const;
-  return { type: "Checkpoint", ...ref(given), key, outcome };
+export function checkpoint(key: string, options: Run & { value?: unknown } = {}): Command {
+  const outcome = { type: "value", payload: payload(options.value ?? key) } as const;
+  return { type: "Checkpoint", ...ref(options), key, outcome };
 }
 
-export function timerSet(key: string, durationMs: number, given: Run = {}): Command {
-  return { type: "TimerSet", ...ref(given), key, due: { durationMs } };
+export function timerSet(key: string, durationMs: number, options: Run = {}): Command {
+  return { type: "TimerSet", ...ref(options), key, due: { durationMs } };
 }
 
-export function timerSetUntil(key: string, deadlineMs: number, given: Run = {}): Command {
-  return { type: "TimerSet", ...ref(given), key, due: { deadlineMs } };
+export function timerSetUntil(key: string, deadlineMs: number, options: Run = {}): Command {
+  return { type: "TimerSet", ...ref(options), key, due: { deadlineMs } };
 }
 
-export function timerFired(key: string, given: Run & { settles?: boolean } = {}): Command {
-  const settles = given.settles === true ? { settles: true } : null;
-  return { type: "TimerFired", ...ref(given), key, ...settles };
+export function timerFired(key: string, options: Run & { settles?: boolean } = {}): Command {
+  const settles = options.settles === true ? { settles: true } : null;
+  return { type: "TimerFired", ...ref(options), key, ...settles };
 }
 
 export function attemptFailed(
   key: string,
   attempt: number,
-  given: Run & { retryDelayMs?: number; details?: unknown } = {},
+  options: Run & { retryDelayMs?: number; details?: unknown } = {},
 ): Command {
-  const { retryDelayMs = 200, details } = given;
+  const { retryDelayMs = 200, details } = options;
   const failed = { type: "StepAttemptFailed", key, attempt, failure: FAILURE } as const;
-  const heard = details === undefined ? null : { lastHeartbeat: payload(details) };
-  return { ...failed, retryDelayMs, ...ref(given), ...heard };
+  const received = details === undefined ? null : { lastHeartbeat: payload(details) };
+  return { ...failed, retryDelayMs, ...ref(options), ...received };
 }
 
 export function attemptStarted(
   key: string,
   attempt: number,
-  given: Run & { interrupted?: boolean } = {},
+  options: Run & { interrupted?: boolean } = {},
 ): Command {
-  const interrupted = given.interrupted === true ? { interrupted: true } : null;
-  return { type: "StepAttemptStarted", ...ref(given), key, attempt, ...interrupted };
+  const interrupted = options.interrupted === true ? { interrupted: true } : null;
+  return { type: "StepAttemptStarted", ...ref(options), key, attempt, ...interrupted };
 }
 
 export function placed(
@@ -106,18 +106,18 @@ export function placed(
 export function heartbeat(
   key: string,
   attempt: number,
-  given: Run & { details?: unknown } = {},
+  options: Run & { details?: unknown } = {},
 ): Command {
-  const details = payload(given.details ?? attempt);
-  return { type: "StepHeartbeat", ...ref(given), key, attempt, details };
+  const details = payload(options.details ?? attempt);
+  return { type: "StepHeartbeat", ...ref(options), key, attempt, details };
 }
 
-export function timerCancelled(key: string, given: Run = {}): Command {
-  return { type: "TimerCancelled", ...ref(given), key };
+export function timerCancelled(key: string, options: Run = {}): Command {
+  return { type: "TimerCancelled", ...ref(options), key };
 }
 
-export function parked(seq: number, given: Run = {}): Command {
-  return { type: "RunParked", ...ref(given), seq };
+export function suspended(seq: number, options: Run = {}): Command {
+  return { type: "RunParked", ...ref(options), seq };
 }
 
 interface Call {
@@ -129,8 +129,8 @@ interface Call {
   readonly follow?: boolean | undefined;
 }
 
-function callRef(given: Call): CallRef {
-  const { workflowId = "order-1", runNumber = null, request = 50, workflowName, follow } = given;
+function callRef(options: Call): CallRef {
+  const { workflowId = "order-1", runNumber = null, request = 50, workflowName, follow } = options;
   const followed = follow === true ? { follow } : null;
   const target = { workflowId, runNumber, requestId: id(request), ...followed };
   return workflowName === undefined ? target : { ...target, workflowName };
@@ -143,53 +143,53 @@ interface Message extends Call {
   readonly keepId?: boolean;
 }
 
-export function update(name: string, given: Message = {}): Command {
-  return { ...signal(name, given), type: "Update" };
+export function update(name: string, options: Message = {}): Command {
+  return { ...signal(name, options), type: "Update" };
 }
 
-export function updateCompleted(request: number, given: Run & { value?: unknown } = {}): Command {
-  const outcome = { type: "value", payload: payload(given.value ?? null) } as const;
+export function updateCompleted(request: number, options: Run & { value?: unknown } = {}): Command {
+  const outcome = { type: "value", payload: payload(options.value ?? null) } as const;
   const key = "update:add#0";
-  return { type: "UpdateCompleted", ...ref(given), key, outcome, requestId: id(request) };
+  return { type: "UpdateCompleted", ...ref(options), key, outcome, requestId: id(request) };
 }
 
-export function signal(name: string, given: Message = {}): Command & Signal {
-  const { value = null, historyEventsMax = 0, historyBytesMax = 0, keepId } = given;
+export function signal(name: string, options: Message = {}): Command & Signal {
+  const { value = null, historyEventsMax = 0, historyBytesMax = 0, keepId } = options;
   const rest = { payload: payload(value), historyEventsMax, historyBytesMax };
   const kept = keepId === true ? { keepId } : null;
-  return { type: "Signal", ...callRef(given), name, ...rest, ...kept };
+  return { type: "Signal", ...callRef(options), name, ...rest, ...kept };
 }
 
-export function promiseSettled(key: string, given: Call & { value?: unknown } = {}): Command {
-  const outcome = { type: "value", payload: payload(given.value ?? null) } as const;
-  const { workflowId, runNumber, requestId } = callRef(given);
+export function promiseSettled(key: string, options: Call & { value?: unknown } = {}): Command {
+  const outcome = { type: "value", payload: payload(options.value ?? null) } as const;
+  const { workflowId, runNumber, requestId } = callRef(options);
   return { type: "PromiseSettled", workflowId, runNumber, requestId, key, outcome };
 }
 
-export function cancel(given: Call = {}): Command {
-  return { type: "Cancel", ...callRef(given), reason: given.reason ?? "" };
+export function cancel(options: Call = {}): Command {
+  return { type: "Cancel", ...callRef(options), reason: options.reason ?? "" };
 }
 
-export function pause(given: Call & { readonly stepKey?: string | undefined } = {}): Command {
-  const { reason = "", stepKey } = given;
+export function pause(options: Call & { readonly stepKey?: string | undefined } = {}): Command {
+  const { reason = "", stepKey } = options;
   return {
     type: "Pause",
-    ...callRef(given),
+    ...callRef(options),
     reason,
     ...(stepKey === undefined ? null : { stepKey }),
   };
 }
 
-export function resume(given: Call & { readonly onlySteps?: boolean } = {}): Command {
-  const onlySteps = given.onlySteps === true ? { onlySteps: true } : null;
-  return { type: "Resume", ...callRef(given), reason: given.reason ?? "", ...onlySteps };
+export function resume(options: Call & { readonly onlySteps?: boolean } = {}): Command {
+  const onlySteps = options.onlySteps === true ? { onlySteps: true } : null;
+  return { type: "Resume", ...callRef(options), reason: options.reason ?? "", ...onlySteps };
 }
 
-export function terminateCall(given: Call = {}): Command {
-  return { type: "Terminate", ...callRef(given), reason: given.reason ?? "" };
+export function terminateCall(options: Call = {}): Command {
+  return { type: "Terminate", ...callRef(options), reason: options.reason ?? "" };
 }
 
-export function retire(given: {
+export function retire(options: {
   readonly runs?: readonly {
     readonly workflowId?: string;
     readonly runNumber?: number;
@@ -204,7 +204,7 @@ export function retire(given: {
     readonly requests: readonly number[];
   })[];
 }): Command {
-  const { runs = [], requests = [], before = 0, held = [] } = given;
+  const { runs = [], requests = [], before = 0, held = [] } = options;
   return {
     type: "Retire",
     runs: runs.map(({ runNumber = 1, from = 0, through, ...run }) => ({
@@ -235,28 +235,28 @@ function seenOf({ consumedThrough = 0, allSeen = false }: Seen): Pick<RunComplet
   return allSeen ? { consumedThrough, allSeen } : { consumedThrough };
 }
 
-export function complete(given: Run & Seen = {}): Command {
-  return { type: "RunComplete", ...ref(given), value: payload("done"), ...seenOf(given) };
+export function complete(options: Run & Seen = {}): Command {
+  return { type: "RunComplete", ...ref(options), value: payload("done"), ...seenOf(options) };
 }
 
-export function fail(given: Run & Seen & { kind?: "cancelled" } = {}): Command {
-  const kind = given.kind === undefined ? null : { kind: given.kind };
-  return { type: "RunFail", ...ref(given), failure: FAILURE, ...seenOf(given), ...kind };
+export function fail(options: Run & Seen & { kind?: "cancelled" } = {}): Command {
+  const kind = options.kind === undefined ? null : { kind: options.kind };
+  return { type: "RunFail", ...ref(options), failure: FAILURE, ...seenOf(options), ...kind };
 }
 
-export function closing(given: Run = {}): Command {
-  return { type: "RunClosing", ...ref(given) };
+export function closing(options: Run = {}): Command {
+  return { type: "RunClosing", ...ref(options) };
 }
 
 /** Null hides what the start has given; undefined removes an attribute. */
 export function attributesSet(
   changes: Readonly<Record<string, AttributeValue | null | undefined>>,
-  given: Run = {},
+  options: Run = {},
 ): Command {
   const all = Object.entries(changes);
   return {
     type: "AttributesSet",
-    ...ref(given),
+    ...ref(options),
     key: "attributes#0",
     attributes: all.flatMap(([name, value]) => (value === undefined ? [] : [{ name, value }])),
     removed: all.filter(([, value]) => value === undefined).map(([name]) => name),
@@ -265,23 +265,23 @@ export function attributesSet(
 
 /** `next`: the run id of the next run. */
 export function continued(
-  given: Run & {
+  options: Run & {
     readonly next?: number;
     readonly consumedThrough?: number;
     readonly kept?: readonly SeqRange[];
     readonly workflowVersion?: number;
   } = {},
 ): Command {
-  const { workflowId, next = 2, consumedThrough = 0, kept = [], workflowVersion = 1 } = given;
+  const { workflowId, next = 2, consumedThrough = 0, kept = [], workflowVersion = 1 } = options;
   const ids = { run: next, request: next, ...(workflowId === undefined ? null : { workflowId }) };
   const begins = start({ ...ids, workflowVersion });
   if (begins.type !== "RunStart") throw new Error("a start is a start");
-  return { type: "RunContinueAsNew", ...ref(given), consumedThrough, kept, start: begins };
+  return { type: "RunContinueAsNew", ...ref(options), consumedThrough, kept, start: begins };
 }
 
 /** `source` is the run that is forked. */
 export function forked(
-  given: Run & {
+  options: Run & {
     readonly request?: number;
     readonly source?: Run & { readonly runNumber?: number };
     readonly copiedThrough?: number;
@@ -291,32 +291,32 @@ export function forked(
     readonly openChildren?: readonly string[] | undefined;
   } = {},
 ): Command {
-  const { workflowId, run = 2, request = 100 + run, source = {}, kept = [] } = given;
-  const { copiedThrough = 0, place, openChildren } = given;
+  const { workflowId, run = 2, request = 100 + run, source = {}, kept = [] } = options;
+  const { copiedThrough = 0, place, openChildren } = options;
   const { runNumber = 1, ...of } = source;
   const forkedFrom = { ...ref(of), runNumber, copiedThrough, dice: [] };
   const named = workflowId === undefined ? null : { workflowId };
-  const begins = start({ run, request, ...named, ...given.start });
+  const begins = start({ run, request, ...named, ...options.start });
   if (begins.type !== "RunStart") throw new Error("a start is a start");
   const { workflowId: id_, requestId } = begins;
   const first = { ...begins, forkedFrom };
   return { type: "RunFork", workflowId: id_, requestId, start: first, kept, place, openChildren };
 }
 
-export function terminate(given: Run & { reason?: string } = {}): Command {
-  return { type: "Terminate", ...ref(given), reason: given.reason ?? "" };
+export function terminate(options: Run & { reason?: string } = {}): Command {
+  return { type: "Terminate", ...ref(options), reason: options.reason ?? "" };
 }
 
 /** Admits runs of the queue "mail". */
 export function admit(
   runs: readonly Run[],
-  given: Partial<Pick<Admit, "queue" | "windowMs" | "nextInCycle">> = {},
+  options: Partial<Pick<Admit, "queue" | "windowMs" | "nextInCycle">> = {},
 ): Command {
-  return { type: "Admit", queue: "mail", runs: runs.map(ref), windowMs: 0, ...given };
+  return { type: "Admit", queue: "mail", runs: runs.map(ref), windowMs: 0, ...options };
 }
 
-export function queueSet(given: { readonly request?: number } & Partial<QueueSet> = {}): Command {
-  const { request = 50, ...rest } = given;
+export function queueSet(options: { readonly request?: number } & Partial<QueueSet> = {}): Command {
+  const { request = 50, ...rest } = options;
   return { type: "QueueSet", name: "mail", requestId: id(request), ...rest };
 }
 

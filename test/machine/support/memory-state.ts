@@ -8,7 +8,7 @@ import {
 } from "../../../src/machine/active-runs.ts";
 import type { AppliedBatch } from "../../../src/machine/batch-changes.ts";
 import { Machine } from "../../../src/machine/machine.ts";
-import { allQueueStarts, allQueues } from "../../../src/model/queue-commands.ts";
+import { allQueueStarts, allQueues } from "../../../src/model/commands/queue-commands.ts";
 import { decodeMachineRecord, decodeRunRecord } from "../../../src/model/run-record.ts";
 import {
   allHeads,
@@ -17,11 +17,11 @@ import {
   historyOf,
   MACHINE_KEY,
   parseStatusKey,
+  parseWorkflowId,
   runKey,
   runsWithStatus,
-  workflowIdOf,
-} from "../../../src/model/state-keys.ts";
-import type { KeyRange, StateReader, StateRow } from "../../../src/model/state-reader.ts";
+} from "../../../src/model/state/state-keys.ts";
+import type { KeyRange, StateReader, StateRow } from "../../../src/model/state/state-reader.ts";
 import { digestState } from "../../../src/testing/state-digest.ts";
 
 export class MemoryState implements StateReader {
@@ -83,7 +83,7 @@ export function loadMachine(state: MemoryState): Machine {
   const clock = state.get(MACHINE_KEY);
   if (clock !== undefined) machine.restoreClock(decodeMachineRecord(clock).machineTime);
   const ids = [...state.rows(allHeads()), ...state.rows(allRequests())].map(({ key }) =>
-    workflowIdOf(key),
+    parseWorkflowId(key),
   );
   machine.restoreLastId(ids.toSorted(compare).at(-1) ?? "");
   for (const { key } of state.rows(runsWithStatus("running"))) {

@@ -1,6 +1,5 @@
 // The oracle: the machine's rules implemented with linear searches over lists, without keys, rows or caches.
 import type { CommandResult } from "../../../src/machine/effects.ts";
-import type { AttributeValue } from "../../../src/model/attribute.ts";
 import {
   type Admit,
   type AttributesSet,
@@ -15,8 +14,9 @@ import {
   type RunContinueAsNew,
   type RunFork,
   type RunStart,
-} from "../../../src/model/command.ts";
-import type { ClusterRelease, EnvironmentSet } from "../../../src/model/hold.ts";
+} from "../../../src/model/commands/command.ts";
+import type { ClusterRelease, EnvironmentSet } from "../../../src/model/commands/hold.ts";
+import type { AttributeValue } from "../../../src/model/state/attribute.ts";
 
 interface NaiveOperation {
   readonly key: string;
@@ -53,7 +53,7 @@ export interface NaiveRun {
   pausedAt: number | null;
   isExhausted: boolean;
   isQueuedFork: boolean;
-  parkedThrough: number | null;
+  suspendedThrough: number | null;
   pending: NaiveOperation[];
   /** Null once it has been hidden. */
   attributes: Map<string, AttributeValue | null>;
@@ -178,7 +178,7 @@ export class NaiveMachine {
           return "repeated";
         const interruptions = interrupted === true ? (before?.interruptions ?? 0) + 1 : 0;
         const started = { startedAttempt: attempt, interruptions, deadline: null, replicaId: 0 };
-        if (run.parkedThrough === run.events.length - 1) run.parkedThrough = null;
+        if (run.suspendedThrough === run.events.length - 1) run.suspendedThrough = null;
         return set({ ...BLANK, ...before, key, ...started });
       }
       case "StepPlaced": {
@@ -186,7 +186,7 @@ export class NaiveMachine {
         const known = before?.startedAttempt ?? 0;
         if (attempt <= (before?.attempt ?? 0) || attempt < known) return "repeated";
         if (attempt === known) return set({ ...BLANK, ...before, key, replicaId });
-        if (run.parkedThrough === run.events.length - 1) run.parkedThrough = null;
+        if (run.suspendedThrough === run.events.length - 1) run.suspendedThrough = null;
         const started = { startedAttempt: attempt, interruptions: 0, deadline: null, replicaId };
         return set({ ...BLANK, ...before, key, ...started });
       }
@@ -221,8 +221,8 @@ export class NaiveMachine {
         return set(command.settles === true ? { ...BLANK, key: command.key } : null);
       case "RunParked":
         if (command.seq >= run.events.length) return "notReached";
-        if (command.seq <= (run.parkedThrough ?? -1)) return "repeated";
-        run.parkedThrough = command.seq;
+        if (command.seq <= (run.suspendedThrough ?? -1)) return "repeated";
+        run.suspendedThrough = command.seq;
         return "applied";
       case "RunClosing": {
         const wasClosing = run.closing;
@@ -253,7 +253,7 @@ export class NaiveMachine {
     const first = this.requests.find((one) => one.name === name);
     const kind = command.type;
     const isKept = "keepId" in command && command.keepId === true;
-    const isDone = (said: string): boolean => /^(signal|update) done/.test(said);
+    const isDone = (output: string): boolean => /^(signal|update) done/.test(output);
     const isRefusal = first?.kind === kind && !isDone(first.answer);
     const isAgain = kind === "RunStart" && first?.answer.startsWith("closing") === true;
     if (first !== undefined && !(isKept && isRefusal) && !(isAgain && isRefusal))
@@ -285,12 +285,12 @@ export class NaiveMachine {
     for (const sent of carried) {
       if (next === undefined || !("requestId" in sent)) continue;
       const name = `${workflowId} ${sent.requestId.join()}`;
-      const said = `${sent.type.toLowerCase()} done`;
+      const output = `${sent.type.toLowerCase()} done`;
       const request = this.requests.find(
-        (one) => one.name === name && one.answer === `${said} ${runNumber} -`,
+        (one) => one.name === name && one.answer === `${output} ${runNumber} -`,
       );
       if (request !== undefined) {
-        request.answer = `${said} ${next.runNumber} -`;
+        request.answer = `${output} ${next.runNumber} -`;
         if (request.run !== undefined) request.run = next;
       }
       if (sent.type === "Cancel" && next.cancelRequested) continue;
@@ -334,7 +334,7 @@ export class NaiveMachine {
     const run = this.#newest(start.workflowId);
     if (run === undefined) throw new Error("a run that has begun is there");
     run.isQueuedFork = place !== undefined;
-    if (run.isQueuedFork) run.parkedThrough = copiedThrough;
+    if (run.isQueuedFork) run.suspendedThrough = copiedThrough;
     const copied = source.commands.slice(1, copiedThrough + 1);
     if (copiedThrough > 0) {
       run.firstBytes = source.firstBytes;
@@ -614,7 +614,7 @@ export class NaiveMachine {
       pausedAt: null,
       isExhausted: false,
       isQueuedFork: false,
-      parkedThrough: place === undefined ? null : 0,
+      suspendedThrough: place === undefined ? null : 0,
       pending: [],
       attributes: new Map(command.searchable?.map(({ name, value }) => [name, value])),
     };
@@ -646,9 +646,9 @@ export class NaiveMachine {
     const { historyEventsMax = 0, signal } = command;
     if (historyEventsMax > 0 && run.events.length + 1 > historyEventsMax)
       return `historyLimit ${run.runNumber}`;
-    const isParked = run.parkedThrough === run.events.length - 1;
+    const isRecordedAsSuspended = run.suspendedThrough === run.events.length - 1;
     this.#event(run, command);
-    if (isParked) run.parkedThrough = run.events.length - 1;
+    if (isRecordedAsSuspended) run.suspendedThrough = run.events.length - 1;
     const deadline = Math.max(this.time, this.#beginning(command, run.startedAt));
     const laterMs = deadline - (waiting.deadline ?? deadline);
     if (deadline > this.time || (waiting.deadline ?? 0) > this.time) {

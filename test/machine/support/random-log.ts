@@ -2,10 +2,10 @@
 // few ids are reused often, and retention plans are applied in whole or in part.
 import type { Machine } from "../../../src/machine/machine.ts";
 import { RetentionPlan } from "../../../src/machine/retention.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
-import { type Command, encodeCommand, type Retire } from "../../../src/model/command.ts";
-import type { StateReader, StateRow } from "../../../src/model/state-reader.ts";
-import { type Dice, diceFor } from "../../simulation/core/random.ts";
+import { type Command, encodeCommand, type Retire } from "../../../src/model/commands/command.ts";
+import type { StateReader, StateRow } from "../../../src/model/state/state-reader.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
+import { randomFor, type SimRandom } from "../../simulation/core/random.ts";
 import {
   admit,
   attemptFailed,
@@ -14,7 +14,6 @@ import {
   checkpoint,
   complete,
   heartbeat,
-  parked,
   pause,
   placed,
   promiseSettled,
@@ -22,6 +21,7 @@ import {
   resume,
   signal,
   start,
+  suspended,
   terminateCall,
   timerFired,
   timerSet,
@@ -55,7 +55,7 @@ interface Applied {
 }
 
 export class RandomLog {
-  readonly #dice: Dice;
+  readonly #random: SimRandom;
   readonly #applied: Applied;
   /** All ids that were drawn, so that some are drawn again. */
   readonly #known = ["k"];
@@ -64,46 +64,46 @@ export class RandomLog {
   #request = 0;
 
   constructor(seed: number, applied: Applied) {
-    this.#dice = diceFor(seed, "log");
+    this.#random = randomFor(seed, "log");
     this.#applied = applied;
   }
 
   /** The next batch, for the state as it is now. */
   async next(): Promise<Uint8Array> {
-    const dice = this.#dice;
-    this.#time += dice.chance(0.01) ? STEP_BEYOND_REQUESTS : dice.pick(STEPS);
+    const random = this.#random;
+    this.#time += random.chance(0.01) ? STEP_BEYOND_REQUESTS : random.pick(STEPS);
     this.#time = Math.max(0, this.#time);
     const commands: Command[] = [];
-    for (let left = dice.between(1, 5); left > 0; left -= 1) {
-      if (dice.chance(0.1)) commands.push(...(await this.#retire()));
+    for (let left = random.between(1, 5); left > 0; left -= 1) {
+      if (random.chance(0.1)) commands.push(...(await this.#retire()));
       else commands.push(...this.#commands());
     }
     return encodeBatch(this.#time, commands.map(encodeCommand));
   }
 
   #commands(): readonly Command[] {
-    const dice = this.#dice;
+    const random = this.#random;
     const target = this.#target();
-    const roll = dice.below(27);
+    const roll = random.below(27);
     if (roll < 8) return [this.#start(target)];
     if (roll < 12) {
-      const count = dice.pick([1, 1, 1, 1, 5, 40]);
-      return Array.from({ length: count }, () => checkpoint(dice.pick(KEYS), target));
+      const count = random.pick([1, 1, 1, 1, 5, 40]);
+      return Array.from({ length: count }, () => checkpoint(random.pick(KEYS), target));
     }
     if (roll < 17) return [complete(target)];
     return [roll < 21 ? this.#call(target) : this.#operation(target)];
   }
 
   #start({ workflowId }: Target): Command {
-    const dice = this.#dice;
+    const random = this.#random;
     this.#run = (this.#run + 1) % IDS_MAX;
     return start({
       workflowId,
       run: this.#run,
       request: this.#nextRequest(),
-      ifRunning: dice.pick(["useExisting", "useExisting", "terminateExisting", "fail"]),
-      ifClosed: dice.pick(["startNew", "startNew", "startNewIfFailed", "fail", "useExisting"]),
-      ...dice.pick([
+      ifRunning: random.pick(["useExisting", "useExisting", "terminateExisting", "fail"]),
+      ifClosed: random.pick(["startNew", "startNew", "startNewIfFailed", "fail", "useExisting"]),
+      ...random.pick([
         {},
         {},
         {},
@@ -117,11 +117,11 @@ export class RandomLog {
 
   #call({ workflowId }: Target): Command {
     const call = { workflowId, request: this.#nextRequest() };
-    return this.#dice.pick([
+    return this.#random.pick([
       terminateCall(call),
       cancel(call),
-      pause({ ...call, ...this.#dice.pick([{}, { stepKey: "step:x#0" }]) }),
-      resume({ ...call, onlySteps: this.#dice.chance(0.5) }),
+      pause({ ...call, ...this.#random.pick([{}, { stepKey: "step:x#0" }]) }),
+      resume({ ...call, onlySteps: this.#random.chance(0.5) }),
       signal("s", call),
       update("u", call),
       promiseSettled("promise:x#0", call),
@@ -129,50 +129,51 @@ export class RandomLog {
   }
 
   #operation(target: Target): Command {
-    const dice = this.#dice;
-    const key = dice.pick(KEYS);
-    const number = dice.below(5);
-    return dice.pick([
+    const random = this.#random;
+    const key = random.pick(KEYS);
+    const number = random.below(5);
+    return random.pick([
       timerSet(key, 2 * number, target),
-      timerFired(dice.pick([key, "$timeout", "$start"]), {
+      timerFired(random.pick([key, "$timeout", "$start"]), {
         ...target,
         settles: key.startsWith("promise"),
       }),
       attemptFailed(key, number, target),
       attemptStarted(key, number, target),
       heartbeat(key, number, target),
-      placed(key, number, { ...target, replicaId: 1 + dice.below(3) }),
-      parked(number, target),
-      updateCompleted(dice.pick([this.#request, number]), target),
-      admit([target], { windowMs: dice.pick([0, 20]) }),
+      placed(key, number, { ...target, replicaId: 1 + random.below(3) }),
+      suspended(number, target),
+      updateCompleted(random.pick([this.#request, number]), target),
+      admit([target], { windowMs: random.pick([0, 20]) }),
       admit([target, this.#target()], { windowMs: 20, nextInCycle: 1 + (number % 3) }),
-      queueSet({ request: this.#nextRequest(), isPaused: dice.chance(0.5) }),
+      queueSet({ request: this.#nextRequest(), isPaused: random.chance(0.5) }),
     ]);
   }
 
   /** A run that is active under an id that is drawn, or none. */
   #target(): Target {
-    const dice = this.#dice;
-    const moment = Math.max(0, this.#time + dice.pick([0, 0, -7, 3]));
+    const random = this.#random;
+    const moment = Math.max(0, this.#time + random.pick([0, 0, -7, 3]));
     // Like time-ordered ids, which are occasionally out of order.
-    const ordered = `r-${String(moment).padStart(7, "0")}-${dice.pick(["a", "b", "z"])}`;
-    const from = dice.below(8);
-    const workflowId = from === 0 ? ordered : from === 1 ? dice.pick(this.#known) : dice.pick(IDS);
+    const ordered = `r-${String(moment).padStart(7, "0")}-${random.pick(["a", "b", "z"])}`;
+    const from = random.below(8);
+    const workflowId =
+      from === 0 ? ordered : from === 1 ? random.pick(this.#known) : random.pick(IDS);
     this.#known.push(workflowId);
     return { workflowId, run: this.#applied.machine.activeRun(workflowId)?.runId[0] ?? 0 };
   }
 
   /** Often a new id, and often that of the previous request. */
   #nextRequest(): number {
-    if (this.#dice.chance(2 / 3)) this.#request = (this.#request + 1) % IDS_MAX;
+    if (this.#random.chance(2 / 3)) this.#request = (this.#request + 1) % IDS_MAX;
     return this.#request;
   }
 
   /** The Retire that a leader would propose now, or a part of it; nothing if there is nothing to delete. */
   async #retire(): Promise<readonly Retire[]> {
-    const dice = this.#dice;
+    const random = this.#random;
     const { machine, overlay: state } = this.#applied;
-    const retention = { ageMs: dice.pick([0, 0, 10, 1000]), endedRunsMax: dice.pick([0, 100]) };
+    const retention = { ageMs: random.pick([0, 0, 10, 1000]), endedRunsMax: random.pick([0, 100]) };
     const machineTime = Math.max(this.#time, machine.machineTime);
     const { endedRuns } = machine;
     const repeatedBefore = machineTime;
@@ -191,9 +192,9 @@ export class RandomLog {
     }
     const command = plan.command();
     if (command === null) return [];
-    if (dice.chance(0.75)) return [command];
+    if (random.chance(0.75)) return [command];
     const runs = command.runs.map(({ fromSeq, throughSeq, ...run }) => {
-      return { ...run, fromSeq, throughSeq: Math.min(throughSeq, fromSeq + dice.below(5)) };
+      return { ...run, fromSeq, throughSeq: Math.min(throughSeq, fromSeq + random.below(5)) };
     });
     return [{ ...command, runs }];
   }

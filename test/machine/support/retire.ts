@@ -1,9 +1,9 @@
 // Runs the leader's retention on a Bench.
 import { expect } from "vitest";
 import { RetentionPlan } from "../../../src/machine/retention.ts";
-import type { Retire } from "../../../src/model/command.ts";
-import { FOREVER_MS, type Retention } from "../../../src/model/limits.ts";
-import { expiresBetween } from "../../../src/model/state-keys.ts";
+import { FOREVER_MS, type Retention } from "../../../src/model/base/limits.ts";
+import type { Retire } from "../../../src/model/commands/command.ts";
+import { expiresBetween } from "../../../src/model/state/state-keys.ts";
 import type { Bench } from "./commands.ts";
 
 /** Plans and applies Retire commands until nothing is left to delete, as a leader does. */

@@ -1,7 +1,7 @@
 // A machine, its effects and its rows as values that can be compared.
 import type { Effect } from "../../../src/machine/effects.ts";
 import type { Machine } from "../../../src/machine/machine.ts";
-import type { StateReader } from "../../../src/model/state-reader.ts";
+import type { StateReader } from "../../../src/model/state/state-reader.ts";
 
 /** The progress of a step for which only failed attempts are recorded. It is absent after a reload. */
 const NO_PROGRESS = { startedAttempt: 0, interruptions: 0, hasHeartbeat: false, replicaId: 0 };
@@ -14,7 +14,7 @@ export function shownRuns(machine: Machine): unknown {
   const { failed } = machine.troubled;
   const shown = runs.map((run) => {
     const { workflowId, runNumber, workflowName, workflowVersion, startedAt, lastSeq } = run;
-    const { historyBytes, parkedThrough, cancelRequested, retentionMs } = run;
+    const { historyBytes, suspendedThrough, cancelRequested, retentionMs } = run;
     const pending = [...run.pendingOperations()]
       .map(({ progress, ...rest }) => ({ ...rest, progress: progress ?? NO_PROGRESS }))
       .toSorted((one, other) => (one.key < other.key ? -1 : 1));
@@ -27,7 +27,7 @@ export function shownRuns(machine: Machine): unknown {
       startedAt,
       lastSeq,
       historyBytes,
-      parkedThrough,
+      suspendedThrough,
       cancelRequested,
       retentionMs,
       flags: run.flags,

@@ -1,6 +1,5 @@
 // fast-check generators of commands, for the wire format and machine tests.
 import * as fc from "fast-check";
-import type { Attribute } from "../../../src/model/attribute.ts";
 import type {
   Admit,
   AttributesSet,
@@ -45,8 +44,9 @@ import type {
   TimerSet,
   Update,
   UpdateCompleted,
-} from "../../../src/model/command.ts";
-import { encodeFailureHandler } from "../../../src/model/failure-handler.ts";
+} from "../../../src/model/commands/command.ts";
+import { encodeFailureHandler } from "../../../src/model/commands/failure-handler.ts";
+import type { Attribute } from "../../../src/model/state/attribute.ts";
 
 export const bytes16: fc.Arbitrary<Uint8Array> = fc.uint8Array({ minLength: 16, maxLength: 16 });
 export const anyText: fc.Arbitrary<string> = fc.string({ unit: "grapheme", maxLength: 12 });

@@ -46,9 +46,9 @@ export function naiveCommittedIndex(voters: readonly PeerId[], acked: AckedIndex
 }
 
 function runCommitted(directive: Directive, config: JointVoters, isJoint: boolean): string {
-  const given = assign(directive, config, named(directive, "idx")?.values ?? []);
+  const input = assign(directive, config, named(directive, "idx")?.values ?? []);
   const acked = new Map<PeerId, number>();
-  for (const [id, text] of given) {
+  for (const [id, text] of input) {
     if (text !== "_") acked.set(id, toNumber(directive, text));
   }
   const lookup: AckedIndex = (id) => acked.get(id);
@@ -81,9 +81,9 @@ function runCommitted(directive: Directive, config: JointVoters, isJoint: boolea
 }
 
 function runVote(directive: Directive, config: JointVoters, isJoint: boolean): string {
-  const given = assign(directive, config, named(directive, "votes")?.values ?? []);
+  const input = assign(directive, config, named(directive, "votes")?.values ?? []);
   const votes = new Map<PeerId, boolean>();
-  for (const [id, text] of given) {
+  for (const [id, text] of input) {
     if (text !== "y" && text !== "n" && text !== "_") fail(directive, `unknown vote ${text}`);
     if (text !== "_") votes.set(id, text === "y");
   }

@@ -58,8 +58,8 @@ describe("cluster options", () => {
     const listening = { ...listen, host };
     const cluster = { initialNodes };
     expect(checkCluster({ nodeId: "a", listen: listening, cluster })?.options.advertise).toBe(told);
-    const said = { ...listening, advertise: "a.test:1" };
-    expect(checkCluster({ nodeId: "a", listen: said, cluster })?.options.advertise).toBe(
+    const output = { ...listening, advertise: "a.test:1" };
+    expect(checkCluster({ nodeId: "a", listen: output, cluster })?.options.advertise).toBe(
       "a.test:1",
     );
   });
@@ -68,8 +68,8 @@ describe("cluster options", () => {
     const tls = { ca: "ca", cert: "cert", key: "key" };
     const toldWith = (address: string, more: object = {}): string | undefined => {
       const cluster = { initialNodes: [{ nodeId: "a", address }], tls: { ...tls, ...more } };
-      const given = { nodeId: "a", listen: { ...listen, host: "10.0.0.1" }, cluster };
-      return checkCluster(given)?.options.advertise;
+      const options = { nodeId: "a", listen: { ...listen, host: "10.0.0.1" }, cluster };
+      return checkCluster(options)?.options.advertise;
     };
     expect(toldWith("a.test:7400")).toBe("a.test:7400");
     expect(toldWith("10.0.0.2:7400")).toBeUndefined();

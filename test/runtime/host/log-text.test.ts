@@ -29,10 +29,10 @@ test.each([
   [true, {}, { RAFTWORK_LOG_FORMAT: "" }, "text"],
   [false, {}, { RAFTWORK_LOG_FORMAT: "text", NODE_ENV: "production" }, "text"],
   [false, { logFormat: "text" as const }, { RAFTWORK_LOG_FORMAT: "json" }, "text"],
-])("terminal %s, options %j and variables %j give %s", (isTerminal, given, variables, format) => {
+])("terminal %s, options %j and variables %j give %s", (isTerminal, input, variables, format) => {
   vi.spyOn(tty, "isatty").mockImplementation((fd) => fd === 2 && isTerminal);
   syncBuiltinESMExports();
-  expect(checkOptions({ dataDir: "x", ...given }, variables).logFormat).toBe(format);
+  expect(checkOptions({ dataDir: "x", ...input }, variables).logFormat).toBe(format);
 });
 
 test("an unknown format is refused, and so is a format together with a logger", () => {

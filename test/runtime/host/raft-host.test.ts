@@ -44,9 +44,9 @@ async function copiedPackage(): Promise<string> {
 async function shown(show: string, within?: readonly string[]): Promise<unknown[]> {
   const child = start(show, within);
   const { code, stderr } = await child.ended;
-  const said = child.lines().map((line): unknown => JSON.parse(line));
-  expect({ code, last: said.at(-1) }, stderr).toEqual({ code: 0, last: "end" });
-  return said.slice(0, -1);
+  const output = child.lines().map((line): unknown => JSON.parse(line));
+  expect({ code, last: output.at(-1) }, stderr).toEqual({ code: 0, last: "end" });
+  return output.slice(0, -1);
 }
 
 slowTest(
@@ -68,8 +68,8 @@ test("a clean shutdown leaves nothing to be applied again", async () => {
   expect(await shown("closes")).toEqual([200]);
   const node = await NodeStore.open(await LevelBackend.open({ dataDir }));
   onTestFinished(() => node.close());
-  const { appliedIndex, toldIndex } = node.group(1);
-  expect(appliedIndex).toBe(toldIndex);
+  const { appliedIndex, notifiedIndex } = node.group(1);
+  expect(appliedIndex).toBe(notifiedIndex);
 });
 
 slowTest("errors from the thread keep their types, and leak nothing", async () => {

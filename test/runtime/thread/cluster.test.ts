@@ -6,7 +6,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { ClusterInfo } from "../../../src/api/cluster.ts";
 import { RuntimeClosedError } from "../../../src/errors/index.ts";
-import { type Member, type Members, NO_MEMBERS } from "../../../src/model/members.ts";
+import { type Member, type Members, NO_MEMBERS } from "../../../src/model/commands/members.ts";
 import { ThreadCluster } from "../../../src/runtime/thread/cluster.ts";
 import type { ClusterView, SeenMember } from "../../../src/runtime/thread/records.ts";
 
@@ -142,10 +142,10 @@ describe("the leader", () => {
   test("is not left pinned to an event whose listener throws", () => {
     const copy = copyOf();
     copy.update(view({ leaderReplicaId: 3, term: 7 }));
-    const tell = (): never => {
+    const report = (): never => {
       throw new Error("not ours");
     };
-    expect(() => copy.leaderChanged({ leaderReplicaId: 2, term: 5 }, tell)).toThrow("not ours");
+    expect(() => copy.leaderChanged({ leaderReplicaId: 2, term: 5 }, report)).toThrow("not ours");
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: "n3", term: 7 });
   });
 
@@ -165,10 +165,11 @@ describe("the leader", () => {
         });
         const waiting: typeof history = [];
         const tellAll = (): void => {
-          for (const told of waiting.splice(0)) {
-            const leaderNodeId = told.leaderReplicaId === 0 ? null : `n${told.leaderReplicaId}`;
-            copy.leaderChanged(told, () => {
-              expect(leaderOf(copy.info())).toEqual({ leaderNodeId, term: told.term });
+          for (const reported of waiting.splice(0)) {
+            const leaderNodeId =
+              reported.leaderReplicaId === 0 ? null : `n${reported.leaderReplicaId}`;
+            copy.leaderChanged(reported, () => {
+              expect(leaderOf(copy.info())).toEqual({ leaderNodeId, term: reported.term });
             });
           }
         };

@@ -18,8 +18,8 @@ const decode = (
   isByRing: true,
 });
 
-const dice = new SeededRandom(isMainThread ? Number(process.argv[2]) : 2);
-const below = (/** @type {number} */ limit) => Math.floor(dice.next() * limit);
+const random = new SeededRandom(isMainThread ? Number(process.argv[2]) : 2);
+const below = (/** @type {number} */ limit) => Math.floor(random.next() * limit);
 
 /** Lets the loop turn now and then, for as long as it is wanted. */
 function turnNowAndThen(/** @type {any} */ watch) {

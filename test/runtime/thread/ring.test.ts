@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { LogEvent } from "../../../src/model/replicated-log.ts";
+import type { LogEvent } from "../../../src/model/state/replicated-log.ts";
 import type { ChannelPort } from "../../../src/runtime/thread/channel.ts";
 import { packEvents, packProposals, unpackEvents } from "../../../src/runtime/thread/records.ts";
 import {
@@ -39,15 +39,15 @@ describe("a ring", () => {
     // Twice its size of records that are up to a sixth of it.
     const sizes = fc.array(fc.oneof(fc.nat(300), fc.nat(20_000)), { minLength: 1, maxLength: 60 });
     fc.assert(
-      fc.property(sizes, fc.infiniteStream(fc.boolean()), (all, dice) => {
+      fc.property(sizes, fc.infiniteStream(fc.boolean()), (all, random) => {
         const writer = new ThreadRing();
         const reader = new ThreadRing(writer.buffer);
         let written = 0;
         for (let read = 0; read < all.length; ) {
           const next = all[written];
-          const writes = next !== undefined && dice.next().value === true;
+          const writes = next !== undefined && random.next().value === true;
           if (writes && writer.tryWrite(record(written, next))) written += 1;
-          if (dice.next().value === true || written === all.length) {
+          if (random.next().value === true || written === all.length) {
             expect(reader.nextOrder()).toBe(read < written ? read : null);
             if (read === written) continue;
             const got = reader.read();

@@ -5,7 +5,7 @@ import type { Member } from "./member.ts";
 import { changeMembership } from "./membership.ts";
 import type { Network } from "./network.ts";
 import { FAULTS, type Fault } from "./plan.ts";
-import { type Dice, diceFor } from "./random.ts";
+import { randomFor, type SimRandom } from "./random.ts";
 import type { World } from "./world.ts";
 
 /** Virtual time of a restart: soon, or after everybody has noticed. */
@@ -31,14 +31,14 @@ const FACTORS: Readonly<Partial<Record<Fault, number>>> = {
 export class Faults {
   readonly #world: World;
   readonly #network: Network;
-  readonly #dice = new Map<Fault, Dice>();
+  readonly #random = new Map<Fault, SimRandom>();
 
   constructor(world: World, network: Network) {
     this.#world = world;
     this.#network = network;
     for (const fault of world.plan.faults) {
       if (FACTORS[fault] === undefined) continue;
-      this.#dice.set(fault, diceFor(world.plan.seed, fault));
+      this.#random.set(fault, randomFor(world.plan.seed, fault));
       this.#arm(fault);
     }
   }
@@ -46,10 +46,10 @@ export class Faults {
   /** A fault's clock has rung. */
   strike(position: number): void {
     const fault = FAULTS[position];
-    const dice = fault === undefined ? undefined : this.#dice.get(fault);
-    if (fault === undefined || dice === undefined || !this.#world.isFaulty) return;
+    const random = fault === undefined ? undefined : this.#random.get(fault);
+    if (fault === undefined || random === undefined || !this.#world.isFaulty) return;
     this.#arm(fault);
-    this.#do(fault, dice);
+    this.#do(fault, random);
   }
 
   /** What a timed fault had done is over. */
@@ -65,14 +65,14 @@ export class Faults {
   }
 
   #arm(fault: Fault): void {
-    const dice = this.#dice.get(fault);
-    if (dice === undefined) return;
-    const delay = dice.around(this.#world.plan.faultMean * (FACTORS[fault] ?? 1));
+    const random = this.#random.get(fault);
+    if (random === undefined) return;
+    const delay = random.around(this.#world.plan.faultMean * (FACTORS[fault] ?? 1));
     this.#world.schedule({ delay, kind: EVENT.fault, value: FAULTS.indexOf(fault) });
   }
 
-  #do(fault: Fault, dice: Dice): void {
-    const member = dice.pick(this.#world.members);
+  #do(fault: Fault, random: SimRandom): void {
+    const member = random.pick(this.#world.members);
     switch (fault) {
       case "replay":
         this.#network.replay();
@@ -80,40 +80,40 @@ export class Faults {
       case "partition":
       case "oneWay":
       case "isolation":
-        this.#partition(fault, dice, member);
+        this.#partition(fault, random, member);
         break;
       case "slowLink":
-        this.#network.slow(member.id, dice.pick([5, 20]));
-        this.#later(fault, dice, [member.id]);
+        this.#network.slow(member.id, random.pick([5, 20]));
+        this.#later(fault, random, [member.id]);
         break;
       case "slowDisk":
-        this.#setDisk(member.id, dice.pick([10, 50]));
-        this.#later(fault, dice, [member.id]);
+        this.#setDisk(member.id, random.pick([10, 50]));
+        this.#later(fault, random, [member.id]);
         break;
       case "pause":
-        this.#pause(member, dice);
+        this.#pause(member, random);
         break;
       case "crash":
-        this.#crash(aLeaderOr(member, this.#world, dice), dice);
+        this.#crash(aLeaderOr(member, this.#world, random), random);
         break;
       case "blackout": {
-        const down = dice.between(1, 100);
-        for (const other of this.#world.members) other.crash(down + dice.below(20));
+        const down = random.between(1, 100);
+        for (const other of this.#world.members) other.crash(down + random.below(20));
         break;
       }
       default:
-        this.#command(fault, dice, member);
+        this.#command(fault, random, member);
     }
   }
 
-  #command(fault: Fault, dice: Dice, member: Member): void {
+  #command(fault: Fault, random: SimRandom, member: Member): void {
     switch (fault) {
       case "membership":
-        changeMembership(this.#world, dice);
+        changeMembership(this.#world, random);
         break;
       case "transfer": {
-        const from = aLeaderOr(member, this.#world, dice);
-        const to = dice.pick(this.#world.members).id;
+        const from = aLeaderOr(member, this.#world, random);
+        const to = random.pick(this.#world.members).id;
         from.input((node) => node.transferLeader(to));
         break;
       }
@@ -127,30 +127,30 @@ export class Faults {
     }
   }
 
-  #crash(member: Member, dice: Dice): void {
-    member.crash(dice.around(dice.pick(DOWN_MEANS)));
+  #crash(member: Member, random: SimRandom): void {
+    member.crash(random.around(random.pick(DOWN_MEANS)));
   }
 
-  #pause(member: Member, dice: Dice): void {
+  #pause(member: Member, random: SimRandom): void {
     if (!member.isUp || member.isPaused) return;
     member.isPaused = true;
     this.#world.schedule({
-      delay: dice.around(dice.pick([50, 500])),
+      delay: random.around(random.pick([50, 500])),
       kind: EVENT.resume,
       member: member.id,
       incarnation: member.incarnation,
       // Whether timers come before what waits in the sockets.
-      value: dice.below(2),
+      value: random.below(2),
     });
   }
 
-  #partition(fault: Fault, dice: Dice, member: Member): void {
+  #partition(fault: Fault, random: SimRandom, member: Member): void {
     const all = this.#world.members.map(({ id }) => id);
-    const size = fault === "isolation" ? 1 : dice.between(1, Math.max(1, all.length - 1));
-    const side = fault === "isolation" ? [member.id] : dice.sample(all, size);
+    const size = fault === "isolation" ? 1 : random.between(1, Math.max(1, all.length - 1));
+    const side = fault === "isolation" ? [member.id] : random.sample(all, size);
     // A bridge is seen by both sides, the others are not.
-    const bridge = fault === "partition" && dice.chance(0.2) ? dice.pick(all) : 0;
-    const isInwards = dice.chance(0.5);
+    const bridge = fault === "partition" && random.chance(0.2) ? random.pick(all) : 0;
+    const isInwards = random.chance(0.5);
     const rest = all.filter((id) => !side.includes(id) && id !== bridge);
     for (const id of side) {
       if (id === bridge) continue;
@@ -159,11 +159,16 @@ export class Faults {
         if (fault !== "oneWay" || !isInwards) this.#network.cut(id, other, true);
       }
     }
-    this.#later(fault, dice, side, rest);
+    this.#later(fault, random, side, rest);
   }
 
-  #later(fault: Fault, dice: Dice, ids: readonly PeerId[], others: readonly PeerId[] = []): void {
-    const delay = dice.around(dice.pick([200, 800]));
+  #later(
+    fault: Fault,
+    random: SimRandom,
+    ids: readonly PeerId[],
+    others: readonly PeerId[] = [],
+  ): void {
+    const delay = random.around(random.pick([200, 800]));
     this.#world.later(delay, () => this.undo(fault, ids, others));
   }
 
@@ -174,7 +179,7 @@ export class Faults {
 }
 
 /** Leaders are where it hurts. */
-function aLeaderOr(member: Member, world: World, dice: Dice): Member {
-  if (dice.chance(0.4)) return member;
+function aLeaderOr(member: Member, world: World, random: SimRandom): Member {
+  if (random.chance(0.4)) return member;
   return world.members.find((other) => other.isLeader) ?? member;
 }

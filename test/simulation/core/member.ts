@@ -20,7 +20,7 @@ import { EVENT, type SimEvent } from "./event-queue.ts";
 import { Machine } from "./machine.ts";
 import { Observer } from "./observer.ts";
 import { TICK } from "./plan.ts";
-import { type Dice, diceFor } from "./random.ts";
+import { randomFor, type SimRandom } from "./random.ts";
 import { expectRule } from "./violation.ts";
 import type { World } from "./world.ts";
 
@@ -50,7 +50,7 @@ export class Member {
   /** Factor on the time of writes. */
   diskSlowness = 1;
   readonly #world: World;
-  readonly #dice: Dice;
+  readonly #random: SimRandom;
   readonly #tickEvery: number;
   #node: RawNode | null = null;
   #status: BasicStatus | null = null;
@@ -67,9 +67,9 @@ export class Member {
     this.id = id;
     this.disk = disk;
     this.observer = new Observer(world, id, disk);
-    this.#dice = diceFor(world.plan.seed, `member ${id}`);
+    this.#random = randomFor(world.plan.seed, `member ${id}`);
     // Clocks differ by a fifth.
-    this.#tickEvery = this.#dice.between(TICK * 0.8, TICK * 1.2);
+    this.#tickEvery = this.#random.between(TICK * 0.8, TICK * 1.2);
     this.machine = this.#newMachine();
     this.confState = disk.image.confState;
     disk.prepareSnapshot = () => this.#prepareSnapshot();
@@ -118,12 +118,12 @@ export class Member {
       storage: this.disk,
       applied: image.applied,
       asyncStorageWrites: true,
-      random: this.#dice,
+      random: this.#random,
     });
     this.#node = node;
     this.#status = node.basicStatus();
     this.observer.commits(this.#status, this.confState);
-    this.#later(EVENT.tick, this.#dice.between(1, this.#tickEvery));
+    this.#later(EVENT.tick, this.#random.between(1, this.#tickEvery));
   }
 
   /** The process dies. What it had not written is gone; what is on the network stays there. */
@@ -134,7 +134,7 @@ export class Member {
     this.incarnation += 1;
     this.isPaused = false;
     this.deferred = [];
-    this.observer.written(this.disk.crash(this.#dice.chance(0.5)));
+    this.observer.written(this.disk.crash(this.#random.chance(0.5)));
     this.#world.crashed(this, downFor);
   }
 
@@ -224,9 +224,10 @@ export class Member {
     }
     if (isNew) this.#maybeFall();
     if (!node.hasReady()) return;
-    const isLate = isFaulty && plan.faults.has("lateReady") && this.#dice.chance(LATE_READY_RATIO);
+    const isLate =
+      isFaulty && plan.faults.has("lateReady") && this.#random.chance(LATE_READY_RATIO);
     if (isLate && !isNew) {
-      if (!this.#isReadyLate) this.#later(EVENT.ready, this.#dice.around(LATE_READY_MEAN));
+      if (!this.#isReadyLate) this.#later(EVENT.ready, this.#random.around(LATE_READY_MEAN));
       this.#isReadyLate = true;
       return;
     }
@@ -290,7 +291,7 @@ export class Member {
     if (this.disk.isFlying || !this.disk.hasWaiting) return;
     this.disk.start(isFaulty ? plan.disk.batchMax : Infinity);
     const mean = isFaulty ? plan.disk.mean * this.diskSlowness : HEALED_MEAN;
-    this.#later(EVENT.written, this.#dice.around(mean));
+    this.#later(EVENT.written, this.#random.around(mean));
   }
 
   #installed(index: number): void {
@@ -339,7 +340,7 @@ export class Member {
     if (this.#restoring > 0) return;
     if (applied - disk.durable.snapshot.index >= plan.snapshots.every) {
       this.#makeSnapshot(plan.snapshots.trailing);
-    } else if (this.#dice.chance(plan.apply.saveRatio)) {
+    } else if (this.#random.chance(plan.apply.saveRatio)) {
       disk.saveImage({ applied, confState, bytes: this.machine.save() });
     }
   }
@@ -358,7 +359,7 @@ export class Member {
    */
   #prepareSnapshot(): boolean {
     const { plan, isFaulty, checks } = this.#world;
-    if (isFaulty && plan.faults.has("noSnapshot") && this.#dice.chance(0.7)) return false;
+    if (isFaulty && plan.faults.has("noSnapshot") && this.#random.chance(0.7)) return false;
     const { index } = this.disk.durable.snapshot;
     if (index < this.machine.applied && index < checks.confs.newestIndex) {
       this.#makeSnapshot(Infinity);
@@ -373,7 +374,7 @@ export class Member {
     if (learners.includes(this.id) || this.#isSteppingAside) return;
     this.#isSteppingAside = true;
     const { incarnation } = this;
-    this.#world.later(this.#dice.around(STEP_ASIDE_MEAN), () => {
+    this.#world.later(this.#random.around(STEP_ASIDE_MEAN), () => {
       this.#isSteppingAside = false;
       if (this.incarnation === incarnation && this.isLeader) this.crash(1);
     });
@@ -393,27 +394,27 @@ export class Member {
     const { plan, isFaulty } = this.#world;
     if (this.#isApplying || this.#applying.length === 0) return;
     this.#isApplying = true;
-    this.#later(EVENT.applied, this.#dice.around(isFaulty ? plan.apply.mean : HEALED_MEAN));
+    this.#later(EVENT.applied, this.#random.around(isFaulty ? plan.apply.mean : HEALED_MEAN));
   }
 
   /** Changes of role are when a crash shows what was not written in time. */
   #maybeFall(): void {
     const { plan, isFaulty } = this.#world;
-    if (!isFaulty || !plan.faults.has("tornWork") || !this.#dice.chance(FALL_RATIO)) return;
+    if (!isFaulty || !plan.faults.has("tornWork") || !this.#random.chance(FALL_RATIO)) return;
     const { incarnation } = this;
-    this.#world.later(this.#dice.around(FALL_MEAN), () => {
+    this.#world.later(this.#random.around(FALL_MEAN), () => {
       if (this.incarnation !== incarnation) return;
-      const isBlackout = plan.faults.has("blackout") && this.#dice.chance(0.5);
+      const isBlackout = plan.faults.has("blackout") && this.#random.chance(0.5);
       const falling = isBlackout ? this.#world.members : [this];
-      for (const member of falling) member.crash(this.#dice.around(TORN_MEAN));
+      for (const member of falling) member.crash(this.#random.around(TORN_MEAN));
     });
   }
 
   /** Whether the process dies now, in the middle of its work. It does, if so. */
   #tears(): boolean {
     const { plan, isFaulty } = this.#world;
-    if (!isFaulty || !plan.faults.has("tornWork") || !this.#dice.chance(TEAR_RATIO)) return false;
-    this.crash(this.#dice.around(TORN_MEAN));
+    if (!isFaulty || !plan.faults.has("tornWork") || !this.#random.chance(TEAR_RATIO)) return false;
+    this.crash(this.#random.around(TORN_MEAN));
     return true;
   }
 }

@@ -1,7 +1,7 @@
 /** Independent random streams, one per purpose: removing one purpose from a seed leaves the draws of all others unchanged. */
 import { SeededRandom } from "../../../src/util/random.ts";
 
-export class Dice extends SeededRandom {
+export class SimRandom extends SeededRandom {
   /** A number in [min, max]. */
   between(min: number, max: number): number {
     return min + this.below(max - min + 1);
@@ -35,10 +35,10 @@ export class Dice extends SeededRandom {
 }
 
 /** The dice of one purpose of one seed. */
-export function diceFor(seed: number, purpose: string): Dice {
+export function randomFor(seed: number, purpose: string): SimRandom {
   let word = Math.imul(seed ^ 0x5bd1e995, 0x9e3779b1) ^ Math.floor(seed / 0x1_0000_0000);
   for (let at = 0; at < purpose.length; at += 1) word = mix(word, purpose.charCodeAt(at));
-  return new Dice(word);
+  return new SimRandom(word);
 }
 
 /** Stirs a number into a 32-bit hash. */

@@ -27,7 +27,7 @@ import { Machine, type Operation } from "./machine.ts";
 import { Member } from "./member.ts";
 import { Network } from "./network.ts";
 import { type Plan, type PlanOptions, planOf } from "./plan.ts";
-import { type Dice, diceFor } from "./random.ts";
+import { randomFor, type SimRandom } from "./random.ts";
 import { RoleCheck } from "./role-check.ts";
 import { Trace } from "./trace.ts";
 import { expectRule } from "./violation.ts";
@@ -62,13 +62,13 @@ export class Simulation implements World {
   readonly #faults: Faults;
   readonly #workload: Workload;
   readonly #waiting = new Map<number, () => void>();
-  readonly #dice: Dice;
+  readonly #random: SimRandom;
   #works = 0;
   #events = 0;
 
   constructor(options: PlanOptions) {
     this.plan = planOf(options);
-    this.#dice = diceFor(this.plan.seed, "resume");
+    this.#random = randomFor(this.plan.seed, "resume");
     const { origin, voters, learners } = this.plan;
     const confState = { ...EMPTY_CONF_STATE, voters, learners };
     const log = new LogCheck(origin);
@@ -251,7 +251,7 @@ export class Simulation implements World {
     const ticks = waited.filter(isTick);
     const messages = waited.filter(isMessage);
     const own = waited.filter((event) => !isTick(event) && !isMessage(event));
-    const others = [...own, ...this.#dice.sample(messages, messages.length)];
+    const others = [...own, ...this.#random.sample(messages, messages.length)];
     for (const event of isTickFirst ? [...ticks, ...others] : [...others, ...ticks]) {
       const { kind, message, value, incarnation } = event;
       this.schedule({ delay: 0, kind, member: member.id, incarnation, message, value });

@@ -9,7 +9,7 @@ import type { HistoryOperation } from "../linearizability.ts";
 import { EVENT } from "./event-queue.ts";
 import { encodeOperation, kindOfKey, type Operation } from "./machine.ts";
 import type { Member } from "./member.ts";
-import { type Dice, diceFor } from "./random.ts";
+import { randomFor, type SimRandom } from "./random.ts";
 import { expectRule } from "./violation.ts";
 import type { World } from "./world.ts";
 
@@ -66,7 +66,7 @@ export class Workload {
   /** Set while clients start nothing new. */
   isEnding = false;
   readonly #world: World;
-  readonly #dice: Dice;
+  readonly #random: SimRandom;
   readonly #clients: Client[] = [];
   readonly #byTicket = new Map<number, Client>();
   #tickets = 0;
@@ -79,7 +79,7 @@ export class Workload {
 
   constructor(world: World) {
     this.#world = world;
-    this.#dice = diceFor(world.plan.seed, "workload");
+    this.#random = randomFor(world.plan.seed, "workload");
     for (let number = 0; number < world.plan.workload.clients; number += 1) {
       this.#clients.push({
         number,
@@ -183,7 +183,7 @@ export class Workload {
     const client = this.#clients[number];
     if (client === undefined) return;
     this.#renew(client);
-    const delay = this.#dice.around(this.#world.plan.workload.thinkMean);
+    const delay = this.#random.around(this.#world.plan.workload.thinkMean);
     this.#world.schedule({ delay, kind: EVENT.client, member: number, value: client.ticket });
   }
 
@@ -195,14 +195,14 @@ export class Workload {
   }
 
   #begin(client: Client): void {
-    const dice = this.#dice;
+    const random = this.#random;
     const { keys, readRatio } = this.#world.plan.workload;
-    const key = dice.below(keys);
+    const key = random.below(keys);
     this.#values += 1;
     const value = this.#values;
-    const expected = dice.chance(0.5) ? this.#anyValue(key) : 0;
-    const isRead = dice.chance(readRatio);
-    const kind = isRead ? "get" : kindOfWrite(key, dice);
+    const expected = random.chance(0.5) ? this.#anyValue(key) : 0;
+    const isRead = random.chance(readRatio);
+    const kind = isRead ? "get" : kindOfWrite(key, random);
     if (!isRead) client.writes += 1;
     this.#moment += 1;
     client.invokedAt = this.#moment;
@@ -212,7 +212,7 @@ export class Workload {
 
   /** What stands there at some member now: a guess that often is right. */
   #anyValue(key: number): number {
-    return this.#dice.pick(this.#world.members).machine.value(key);
+    return this.#random.pick(this.#world.members).machine.value(key);
   }
 
   #attempt(client: Client): void {
@@ -227,14 +227,14 @@ export class Workload {
     const { number, ticket } = client;
     this.#world.schedule({ delay, kind: EVENT.client, member: number, value: ticket });
     if (up.length === 0) return;
-    const drawn = this.#dice.pick(up);
+    const drawn = this.#random.pick(up);
     // Where followers send nothing on, a client that insists must find the leader in the end.
     const isSearching = !this.#world.isFaulty && client.attempts % 2 === 0;
     const contact = (isSearching ? up.find((member) => member.isLeader) : undefined) ?? drawn;
     client.contact = contact.id;
     client.read =
       call.kind === "get" ? { floor: this.#world.checks.log.committed, index: null } : null;
-    const way = this.#dice.between(0, CALL_DELAY_MAX);
+    const way = this.#random.between(0, CALL_DELAY_MAX);
     this.#world.schedule({ delay: way, kind: EVENT.call, member: contact.id, value: ticket });
   }
 
@@ -250,7 +250,7 @@ export class Workload {
       return;
     }
     const { paddingMax } = this.#world.plan.workload;
-    const padding = paddingMax === 0 ? 0 : this.#dice.below(paddingMax);
+    const padding = paddingMax === 0 ? 0 : this.#random.below(paddingMax);
     const { kind, key, value, expected } = call;
     const operation = { client: client.number, number: client.writes, kind, key, value, expected };
     member.input((node) => node.propose(encodeOperation(operation, padding)));
@@ -295,13 +295,13 @@ export class Workload {
   }
 }
 
-function kindOfWrite(key: number, dice: Dice): Operation["kind"] {
+function kindOfWrite(key: number, random: SimRandom): Operation["kind"] {
   switch (kindOfKey(key)) {
     case "list":
       return "append";
     case "counter":
       return "increment";
     default:
-      return dice.chance(0.4) ? "compareAndSet" : "put";
+      return random.chance(0.4) ? "compareAndSet" : "put";
   }
 }

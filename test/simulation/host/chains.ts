@@ -3,7 +3,7 @@
  * messages that the previous run's last event carries over, in the same entry and order.
  */
 import type { Effect } from "../../../src/machine/effects.ts";
-import { type Command, encodeCommand } from "../../../src/model/command.ts";
+import { type Command, encodeCommand } from "../../../src/model/commands/command.ts";
 import type { RunEvent } from "../../../src/model/history-event.ts";
 import { expectRule } from "../core/violation.ts";
 

@@ -4,8 +4,8 @@
  */
 import { RaftworkError } from "../../../src/errors/index.ts";
 import type { WorkflowRuntime } from "../../../src/runtime/workflow-runtime.ts";
-import { parsePromiseId } from "../../../src/workflow/execution/promises.ts";
-import { type Dice, diceFor } from "../core/random.ts";
+import { parsePromiseId } from "../../../src/workflow/execution/context/promises.ts";
+import { randomFor, type SimRandom } from "../core/random.ts";
 import { type HostNode, ProcessDied } from "./host-node.ts";
 import type { CommittedRun } from "./oracle.ts";
 import { placedOptions } from "./placed.ts";
@@ -60,21 +60,21 @@ export class Clients {
   }
 
   async #client(run: RunPlan): Promise<void> {
-    const dice = diceFor(this.#world.plan.seed, run.workflowId);
+    const random = randomFor(this.#world.plan.seed, run.workflowId);
     await this.#world.pause(run.startAtMs);
-    await this.#start(run, dice);
+    await this.#start(run, random);
     await Promise.all([
-      this.#signal(run, diceFor(dice.below(2 ** 31), "signals")),
-      this.#update(run, diceFor(run.seed, "updates")),
-      this.#end(run, diceFor(dice.below(2 ** 31), "end")),
-      this.#pause(run, diceFor(run.seed, "pause")),
-      this.#look(run, diceFor(dice.below(2 ** 31), "look")),
-      this.#wait(run, diceFor(dice.below(2 ** 31), "wait")),
-      this.#read(run, diceFor(run.seed, "read")),
+      this.#signal(run, randomFor(random.below(2 ** 31), "signals")),
+      this.#update(run, randomFor(run.seed, "updates")),
+      this.#end(run, randomFor(random.below(2 ** 31), "end")),
+      this.#pause(run, randomFor(run.seed, "pause")),
+      this.#look(run, randomFor(random.below(2 ** 31), "look")),
+      this.#wait(run, randomFor(random.below(2 ** 31), "wait")),
+      this.#read(run, randomFor(run.seed, "read")),
     ]);
   }
 
-  async #start(run: RunPlan, dice: Dice): Promise<void> {
+  async #start(run: RunPlan, random: SimRandom): Promise<void> {
     const { workflowId, workflow, seed, length, runTimeoutMs, startDelayMs } = run;
     const options = {
       workflowId,
@@ -83,49 +83,49 @@ export class Clients {
       runTimeout: runTimeoutMs ?? undefined,
       ...(workflow === "placed" ? placedOptions(seed) : {}),
     };
-    await this.#call(dice, `start ${workflowId}`, (runtime) =>
+    await this.#call(random, `start ${workflowId}`, (runtime) =>
       runtime.startWorkflow<string>(workflow, { seed, length }, options),
     );
     this.#acknowledged(`start ${workflowId}`, () => this.#committed(workflowId) !== undefined);
   }
 
-  async #signal({ workflowId, signals, signalEveryMs }: RunPlan, dice: Dice): Promise<void> {
+  async #signal({ workflowId, signals, signalEveryMs }: RunPlan, random: SimRandom): Promise<void> {
     for (let count = 0; count < signals; count += 1) {
       await this.#world.pause(signalEveryMs);
-      await this.#send({ workflowId, name: count % 3 === 2 ? "poke" : "tick", count }, dice);
+      await this.#send({ workflowId, name: count % 3 === 2 ? "poke" : "tick", count }, random);
     }
   }
 
   /** The function of a run does its last step: signals that come now meet its end. */
   readonly #nearEnd = (workflowId: string): void => {
     if (this.#lastWords.has(workflowId)) return;
-    const dice = diceFor(this.#world.plan.seed, `last words to ${workflowId}`);
-    const say = async (): Promise<void> => {
+    const random = randomFor(this.#world.plan.seed, `last words to ${workflowId}`);
+    const print = async (): Promise<void> => {
       for (let count = LAST_WORDS; count < LAST_WORDS + 4; count += 1) {
-        await this.#world.pause(dice.below(8));
-        await this.#send({ workflowId, name: "poke", count }, dice);
+        await this.#world.pause(random.below(8));
+        await this.#send({ workflowId, name: "poke", count }, random);
       }
     };
-    this.#lastWords.set(workflowId, say());
+    this.#lastWords.set(workflowId, print());
   };
 
   /** A run waits for a promise: two clients settle it, and one at most is told that it has. */
   readonly #asked = (workflowId: string, promiseId: string): void => {
     if (this.#answers.has(promiseId)) return;
-    const dice = diceFor(this.#world.plan.seed, promiseId);
+    const random = randomFor(this.#world.plan.seed, promiseId);
     const rivals = [true, false].map((isYes) =>
-      this.#answer({ workflowId, promiseId, isYes }, diceFor(dice.below(2 ** 31), "answer")),
+      this.#answer({ workflowId, promiseId, isYes }, randomFor(random.below(2 ** 31), "answer")),
     );
     this.#answers.set(promiseId, Promise.all(rivals));
   };
 
   async #answer(
     { workflowId, promiseId, isYes }: { workflowId: string; promiseId: string; isYes: boolean },
-    dice: Dice,
+    random: SimRandom,
   ): Promise<void> {
-    await this.#world.pause(dice.below(150));
+    await this.#world.pause(random.below(150));
     const { key } = parsePromiseId(promiseId, "promise");
-    const isFirst = await this.#call(dice, `settle ${workflowId} ${key}`, async (runtime) => {
+    const isFirst = await this.#call(random, `settle ${workflowId} ${key}`, async (runtime) => {
       try {
         if (isYes) await runtime.resolvePromise(promiseId, "yes");
         else await runtime.rejectPromise(promiseId, new RangeError("no"));
@@ -145,10 +145,10 @@ export class Clients {
 
   async #send(
     { workflowId, name, count }: { workflowId: string; name: string; count: number },
-    dice: Dice,
+    random: SimRandom,
   ): Promise<void> {
     const signalId = `${workflowId}-${count}`;
-    const isSent = await this.#call(dice, `signal ${signalId}`, async (runtime) => {
+    const isSent = await this.#call(random, `signal ${signalId}`, async (runtime) => {
       try {
         await runtime.getRun(workflowId).signal(name, count, { signalId });
         return true;
@@ -168,13 +168,13 @@ export class Clients {
   /** Each update is handled once, and whoever asks for its answer hears what is committed. */
   async #update(
     { workflowId, workflow, signals, signalEveryMs }: RunPlan,
-    dice: Dice,
+    random: SimRandom,
   ): Promise<void> {
     if (workflow !== "play") return;
     for (let count = 0; count < signals; count += 2) {
       await this.#world.pause(signalEveryMs);
       const updateId = `${workflowId}-${count}`;
-      const answer = await this.#call(dice, `update ${updateId}`, async (runtime) => {
+      const answer = await this.#call(random, `update ${updateId}`, async (runtime) => {
         try {
           const run = runtime.getRun(workflowId);
           const update = await run.startUpdate("add", { input: count, updateId });
@@ -196,10 +196,10 @@ export class Clients {
     }
   }
 
-  async #end({ workflowId, end }: RunPlan, dice: Dice): Promise<void> {
+  async #end({ workflowId, end }: RunPlan, random: SimRandom): Promise<void> {
     if (end === null) return;
     await this.#world.pause(end.afterMs);
-    await this.#call(dice, `${end.how} ${workflowId}`, (runtime) =>
+    await this.#call(random, `${end.how} ${workflowId}`, (runtime) =>
       runtime.getRun(workflowId)[end.how]({ reason: "by a client" }),
     );
     this.#acknowledged(`${end.how} ${workflowId}`, () => {
@@ -209,48 +209,50 @@ export class Clients {
   }
 
   /** Some runs stand still for a while, whatever they are doing. Nobody else has one go on, but who cancels it. */
-  async #pause({ workflowId }: RunPlan, dice: Dice): Promise<void> {
-    if (!dice.chance(PAUSED_RATIO)) return;
-    await this.#world.pause(dice.below(500));
-    await this.#call(dice, `pause ${workflowId}`, (runtime) => runtime.getRun(workflowId).pause());
+  async #pause({ workflowId }: RunPlan, random: SimRandom): Promise<void> {
+    if (!random.chance(PAUSED_RATIO)) return;
+    await this.#world.pause(random.below(500));
+    await this.#call(random, `pause ${workflowId}`, (runtime) =>
+      runtime.getRun(workflowId).pause(),
+    );
     this.#acknowledged(`pause ${workflowId}`, () => {
       const { status, isCancelled = false } = this.#committed(workflowId) ?? {};
       return status !== "running" || isCancelled || this.#world.oracle.isPaused(workflowId);
     });
-    await this.#world.pause(dice.below(400));
-    await this.#call(dice, `resume ${workflowId}`, (runtime) =>
+    await this.#world.pause(random.below(400));
+    await this.#call(random, `resume ${workflowId}`, (runtime) =>
       runtime.getRun(workflowId).resume(),
     );
     this.#acknowledged(`resume ${workflowId}`, () => !this.#world.oracle.isPaused(workflowId));
   }
 
   /** Reads on any node what has been acknowledged on another one. */
-  async #look({ workflowId }: RunPlan, dice: Dice): Promise<void> {
+  async #look({ workflowId }: RunPlan, random: SimRandom): Promise<void> {
     while (!this.endings.has(workflowId)) {
       const status = this.#committed(workflowId)?.status;
-      await this.#call(dice, `describe ${workflowId}`, async (runtime) => {
+      await this.#call(random, `describe ${workflowId}`, async (runtime) => {
         const seen = await runtime.getRun(workflowId).describe();
         if (status !== "running" && seen.status !== status) {
           const message = `${workflowId} is ${seen.status}, had ended as ${status} when asked`;
           this.#world.broken("reads see what was committed", message);
         }
       });
-      await this.#world.pause(20 + dice.below(300));
+      await this.#world.pause(20 + random.below(300));
     }
   }
 
-  async #wait({ workflowId }: RunPlan, dice: Dice): Promise<void> {
-    const ending = await this.#call(dice, `wait for ${workflowId}`, (runtime) =>
-      endingOf(runtime, workflowId, 200 + dice.below(2000)),
+  async #wait({ workflowId }: RunPlan, random: SimRandom): Promise<void> {
+    const ending = await this.#call(random, `wait for ${workflowId}`, (runtime) =>
+      endingOf(runtime, workflowId, 200 + random.below(2000)),
     );
     this.#ended(workflowId, ending);
   }
 
   /** Reads along while steps write. */
-  async #read({ workflowId, workflow }: RunPlan, dice: Dice): Promise<void> {
+  async #read({ workflowId, workflow }: RunPlan, random: SimRandom): Promise<void> {
     if (workflow !== "streamed") return;
     const reader = new StreamReader(workflowId);
-    await this.#call(dice, `read ${workflowId}`, (runtime) => reader.read(runtime));
+    await this.#call(random, `read ${workflowId}`, (runtime) => reader.read(runtime));
     this.#world.check(() => {
       reader.check(this.#committed(workflowId)?.status === "completed");
     });
@@ -261,11 +263,11 @@ export class Clients {
     for (;;) {
       // Its removal may have been under way; nobody can be asked then.
       if (node.isRemoved && !node.isUp) return;
-      const { life, runtime } = node;
+      const { boot, runtime } = node;
       try {
-        if (node.isUp && life !== null && runtime !== null) {
+        if (node.isUp && boot !== null && runtime !== null) {
           const ending = endingOf(runtime, workflowId, 5000);
-          this.#ended(workflowId, await Promise.race([ending, life.death]));
+          this.#ended(workflowId, await Promise.race([ending, boot.death]));
           return;
         }
       } catch (error) {
@@ -301,23 +303,23 @@ export class Clients {
 
   /** Repeats a call on whatever node is there until it is answered. */
   async #call<T>(
-    dice: Dice,
+    random: SimRandom,
     what: string,
     call: (runtime: WorkflowRuntime) => Promise<T>,
   ): Promise<T> {
     for (;;) {
       const open = this.#nodes().filter(({ isUp }) => isUp);
       if (open.length > 0) {
-        const { life, nodeId, runtime } = dice.pick(open);
+        const { boot, nodeId, runtime } = random.pick(open);
         try {
-          if (life !== null && runtime !== null) {
-            return await Promise.race([call(runtime), life.death]);
+          if (boot !== null && runtime !== null) {
+            return await Promise.race([call(runtime), boot.death]);
           }
         } catch (error) {
           this.#trouble(`${what} on ${nodeId}`, error);
         }
       }
-      await this.#world.pause(5 + dice.below(40));
+      await this.#world.pause(5 + random.below(40));
     }
   }
 

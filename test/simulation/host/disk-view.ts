@@ -1,5 +1,5 @@
 /** Reads the durable contents of a simulated disk without opening it, as a process that started now would find them. */
-import type { StateRow } from "../../../src/model/state-reader.ts";
+import type { StateRow } from "../../../src/model/state/state-reader.ts";
 import { unseal } from "../../../src/storage/base/checksum.ts";
 import {
   groupMetaKey,

@@ -58,12 +58,12 @@ async function one(ctx: Context, random: SeededRandom, at: number): Promise<unkn
   const short = (): KinInput => ({ depth: random.below(3), ms: random.below(40) });
   switch (random.below(7)) {
     case 0:
-      return told(ctx.runChild(kin, short()));
+      return report(ctx.runChild(kin, short()));
     case 1: {
       const children = Array.from({ length: 2 + random.below(4) }, () =>
         ctx.runChild(kin, short()),
       );
-      return Promise.all(children.map(told));
+      return Promise.all(children.map(report));
     }
     case 2: {
       const parentClosePolicy = random.below(2) === 0 ? "terminate" : "cancel";
@@ -76,7 +76,7 @@ async function one(ctx: Context, random: SeededRandom, at: number): Promise<unkn
       const options: ChildOptions = { cancellation };
       const timeout = random.below(60);
       const run = (scoped: Context): Promise<number> => scoped.runChild(kin, longRunning, options);
-      return told(ctx.scope("short", run, { timeout }));
+      return report(ctx.scope("short", run, { timeout }));
     }
     case 4:
       await ctx.getRun(ctx.workflowId).signal("own", `own ${at}`);
@@ -96,7 +96,7 @@ async function one(ctx: Context, random: SeededRandom, at: number): Promise<unkn
   }
 }
 
-async function told(work: Promise<unknown>): Promise<unknown> {
+async function report(work: Promise<unknown>): Promise<unknown> {
   try {
     return await work;
   } catch (error) {

@@ -1,5 +1,5 @@
 /** Fault injection. Each fault class has its own random stream and clock, so disabling one class leaves the rest of a seed unchanged. */
-import { type Dice, diceFor } from "../core/random.ts";
+import { randomFor, type SimRandom } from "../core/random.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { CLOCK_SKEWS_MS, type HostNode } from "./host-node.ts";
 import { FAULTS, type Fault } from "./plan.ts";
@@ -28,7 +28,7 @@ const FACTORS: Readonly<Partial<Record<Fault, number>>> = {
 export class Faults {
   readonly #world: World;
   readonly #cluster: HostCluster;
-  readonly #dice = new Map<Fault, Dice>();
+  readonly #random = new Map<Fault, SimRandom>();
 
   constructor(world: World, cluster: HostCluster) {
     this.#world = world;
@@ -45,88 +45,88 @@ export class Faults {
     });
     for (const fault of FAULTS) {
       if (!plan.faults.has(fault) || FACTORS[fault] === undefined) continue;
-      this.#dice.set(fault, diceFor(plan.seed, fault));
+      this.#random.set(fault, randomFor(plan.seed, fault));
       this.#arm(fault);
     }
   }
 
   #arm(fault: Fault): void {
-    const dice = this.#dice.get(fault);
-    if (dice === undefined) return;
-    const delay = dice.around(this.#world.plan.faultMeanMs * (FACTORS[fault] ?? 1));
+    const random = this.#random.get(fault);
+    if (random === undefined) return;
+    const delay = random.around(this.#world.plan.faultMeanMs * (FACTORS[fault] ?? 1));
     this.#world.scheduler.setTimeout(() => {
       if (!this.#world.isFaulty) return;
       this.#arm(fault);
-      this.#strike(fault, dice);
+      this.#strike(fault, random);
     }, delay);
   }
 
-  #strike(fault: Fault, dice: Dice): void {
-    const node = this.#someNode(dice);
+  #strike(fault: Fault, random: SimRandom): void {
+    const node = this.#someNode(random);
     if (node === null) return;
     switch (fault) {
       case "partition":
       case "oneWay":
       case "isolation":
-        this.#partition(fault, dice, node);
+        this.#partition(fault, random, node);
         return;
       case "slowLink":
-        this.#slowNetwork(dice);
+        this.#slowNetwork(random);
         return;
       case "pause":
-        this.#pause(dice, node);
+        this.#pause(random, node);
         return;
       case "crash":
         node.kill("killed");
-        this.#startLater(dice, node);
+        this.#startLater(random, node);
         return;
       case "crashPoint":
-        this.#crashPoint(dice, node);
+        this.#crashPoint(random, node);
         return;
       case "blackout":
         for (const other of this.#cluster.all) {
-          if (other.life === null) continue;
+          if (other.boot === null) continue;
           other.kill("all are killed");
-          this.#startLater(dice, other);
+          this.#startLater(random, other);
         }
         return;
       default:
-        this.#more(fault, dice, node);
+        this.#more(fault, random, node);
     }
   }
 
-  #more(fault: Fault, dice: Dice, node: HostNode): void {
+  #more(fault: Fault, random: SimRandom, node: HostNode): void {
     switch (fault) {
       case "slowDisk":
       case "failingDisk":
-        this.#badDisk(fault, dice, node);
+        this.#badDisk(fault, random, node);
         return;
       case "wipe":
-        if (this.#cluster.wipe(node)) this.#startLater(dice, node);
+        if (this.#cluster.wipe(node)) this.#startLater(random, node);
         return;
       case "restart":
       case "move":
-        this.#restart(fault, dice, node);
+        this.#restart(fault, random, node);
         return;
       case "membership":
-        this.#cluster.changeMembers(dice);
+        this.#cluster.changeMembers(random);
         return;
       case "transfer":
-        this.#transfer(dice);
+        this.#transfer(random);
         return;
       default:
-        node.skewMs = dice.pick(CLOCK_SKEWS_MS);
-        if (node.runtime !== null) node.life?.scheduler.setSkew(node.skewMs);
+        node.skewMs = random.pick(CLOCK_SKEWS_MS);
+        if (node.runtime !== null) node.boot?.scheduler.setSkew(node.skewMs);
     }
   }
 
-  #partition(fault: Fault, dice: Dice, node: HostNode): void {
+  #partition(fault: Fault, random: SimRandom, node: HostNode): void {
     const { network } = this.#world;
     const all = this.#cluster.all.map(({ nodeId }) => nodeId);
-    const size = dice.between(1, Math.max(1, all.length - 1));
-    const side = fault === "isolation" ? [node.nodeId] : dice.sample(all, size);
+    const size = random.between(1, Math.max(1, all.length - 1));
+    const side = fault === "isolation" ? [node.nodeId] : random.sample(all, size);
     const rest = all.filter((nodeId) => !side.includes(nodeId));
-    const isInwards = dice.chance(0.5);
+    const isInwards = random.chance(0.5);
     const links: [string, string][] = [];
     for (const one of side) {
       for (const other of rest) {
@@ -137,57 +137,57 @@ export class Faults {
     for (const [from, to] of links) network.cut(from, to);
     this.#world.trace.note(`${fault} of ${side.join(" ")}`);
     this.#cluster.reach.changed();
-    this.#later(dice, [100, 500], () => {
+    this.#later(random, [100, 500], () => {
       for (const [from, to] of links) network.heal(from, to);
       this.#cluster.reach.changed();
     });
   }
 
-  #slowNetwork(dice: Dice): void {
+  #slowNetwork(random: SimRandom): void {
     const { network, plan } = this.#world;
     const { delayMaxMs } = plan.network;
-    network.setFaults({ delayMaxMs: delayMaxMs * dice.pick([4, 20]) });
-    this.#later(dice, [50, 200], () => {
+    network.setFaults({ delayMaxMs: delayMaxMs * random.pick([4, 20]) });
+    this.#later(random, [50, 200], () => {
       network.setFaults({ delayMaxMs });
     });
   }
 
-  #pause(dice: Dice, node: HostNode): void {
-    const { life } = node;
-    if (life === null) return;
+  #pause(random: SimRandom, node: HostNode): void {
+    const { boot } = node;
+    if (boot === null) return;
     node.pause();
-    this.#later(dice, [30, 300], () => {
-      node.resume(life);
+    this.#later(random, [30, 300], () => {
+      node.resume(boot);
     });
   }
 
-  #crashPoint(dice: Dice, node: HostNode): void {
-    if (node.life === null) return;
+  #crashPoint(random: SimRandom, node: HostNode): void {
+    if (node.boot === null) return;
     const { disk } = node;
     disk.cancelCrash();
-    disk.crashAt(disk.pointsPassed + dice.between(1, 40), () => {
+    disk.crashAt(disk.pointsPassed + random.between(1, 40), () => {
       node.diskCrashed();
-      this.#startLater(dice, node);
+      this.#startLater(random, node);
     });
   }
 
-  #badDisk(fault: Fault, dice: Dice, node: HostNode): void {
+  #badDisk(fault: Fault, random: SimRandom, node: HostNode): void {
     const { disk } = node;
     const isSlow = fault === "slowDisk";
-    const slow = { slowWriteRatio: 0.5, slowWriteDelayMs: dice.pick([20, 200]) };
+    const slow = { slowWriteRatio: 0.5, slowWriteDelayMs: random.pick([20, 200]) };
     const failing = { failWriteRatio: 0.05, failSyncRatio: 0.05 };
     disk.setFaults(isSlow ? slow : failing);
     this.#world.trace.note(`${fault} of ${node.nodeId}`);
-    this.#later(dice, [100, 400], () => {
+    this.#later(random, [100, 400], () => {
       disk.setFaults(isSlow ? { slowWriteRatio: 0 } : { failWriteRatio: 0, failSyncRatio: 0 });
     });
   }
 
-  #restart(fault: Fault, dice: Dice, node: HostNode): void {
-    node.stop(dice.pick([0, 50])).then(
+  #restart(fault: Fault, random: SimRandom, node: HostNode): void {
+    node.stop(random.pick([0, 50])).then(
       () => {
-        if (fault === "move" && node.life === null) this.#cluster.move(node);
-        this.#startLater(dice, node);
+        if (fault === "move" && node.boot === null) this.#cluster.move(node);
+        this.#startLater(random, node);
       },
       (error: unknown) => {
         this.#world.failed(error);
@@ -195,36 +195,36 @@ export class Faults {
     );
   }
 
-  #transfer(dice: Dice): void {
+  #transfer(random: SimRandom): void {
     const leader = this.#cluster.all.find((node) => node.leads && node.isUp);
-    const status = leader?.life?.replica?.status();
+    const status = leader?.boot?.replica?.status();
     if (leader === undefined || status === undefined || status === null) return;
     const others = status.confState.voters.filter((id) => id !== status.id);
     if (others.length === 0) return;
-    const to = dice.pick(others);
+    const to = random.pick(others);
     this.#world.trace.note(`${leader.nodeId} is to hand over to replica ${to}`);
-    leader.life?.replica?.steer((core) => {
+    leader.boot?.replica?.steer((core) => {
       core.transferLeader(to);
     });
   }
 
   /** Leaders are where it hurts. */
-  #someNode(dice: Dice): HostNode | null {
-    const living = this.#cluster.all.filter(({ life }) => life !== null);
+  #someNode(random: SimRandom): HostNode | null {
+    const living = this.#cluster.all.filter(({ boot }) => boot !== null);
     if (living.length === 0) return null;
-    const node = dice.pick(living);
-    if (dice.chance(0.4)) return node;
+    const node = random.pick(living);
+    if (random.chance(0.4)) return node;
     return living.find(({ leads }) => leads) ?? node;
   }
 
-  #startLater(dice: Dice, node: HostNode): void {
-    const delay = dice.around(dice.pick([5, 60, 400]));
+  #startLater(random: SimRandom, node: HostNode): void {
+    const delay = random.around(random.pick([5, 60, 400]));
     this.#world.scheduler.setTimeout(() => {
       node.start();
     }, delay);
   }
 
-  #later(dice: Dice, means: readonly number[], work: () => void): void {
-    this.#world.scheduler.setTimeout(work, dice.around(dice.pick(means)));
+  #later(random: SimRandom, means: readonly number[], work: () => void): void {
+    this.#world.scheduler.setTimeout(work, random.around(random.pick(means)));
   }
 }

@@ -17,7 +17,7 @@ export function gated(
   { process, beforeRemoval, afterTurn }: GateOptions,
 ): StorageBackend {
   const { keyValue, journal, watermark: witness } = disk;
-  const heard = async (written: Promise<void>): Promise<void> => {
+  const received = async (written: Promise<void>): Promise<void> => {
     try {
       await written;
     } finally {
@@ -30,26 +30,26 @@ export function gated(
       get: (key) => keyValue.get(key),
       scan: (range, options) => keyValue.scan(range, options),
       snapshot: () => keyValue.snapshot(),
-      write: (batch) => heard(keyValue.write(batch)),
+      write: (batch) => received(keyValue.write(batch)),
       close: () => keyValue.close(),
     },
     journal: {
       list: () => journal.list(),
-      create: (file, bytes) => heard(journal.create(file, bytes)),
+      create: (file, bytes) => received(journal.create(file, bytes)),
       size: (file) => journal.size(file),
       read: (file, part) => journal.read(file, part),
       write: (file, at, bytes) => {
         const written = journal.write(file, at, bytes);
-        return heard(at === 0 ? written.then(() => afterTurn(file)) : written);
+        return received(at === 0 ? written.then(() => afterTurn(file)) : written);
       },
       remove: (file) => {
         beforeRemoval(file);
-        return heard(journal.remove(file));
+        return received(journal.remove(file));
       },
     },
     watermark: {
       read: () => witness.read(),
-      write: (bytes) => heard(witness.write(bytes)),
+      write: (bytes) => received(witness.write(bytes)),
     },
     peers: disk.peers,
     close: () => disk.close(),

@@ -1,6 +1,6 @@
 /** All nodes of one simulated run: membership, joins and leaves, addresses, and which entries are durable on how many nodes. */
 import type { ConfState } from "../../../src/raft/types.ts";
-import type { Dice } from "../core/random.ts";
+import type { SimRandom } from "../core/random.ts";
 import { expectRule } from "../core/violation.ts";
 import { clusterIdOf, groupRecordOf, hasDurable } from "./disk-view.ts";
 import { HostNode, type Surroundings } from "./host-node.ts";
@@ -68,7 +68,7 @@ export class HostCluster implements SharedChecks {
 
   firstCommitted(index: number, term: number, by: string): void {
     if (index <= 1) return;
-    for (const { life } of this.all) this.#remember(life?.replica?.status()?.confState);
+    for (const { boot } of this.all) this.#remember(boot?.replica?.status()?.confState);
     const confs = [...this.#confs.values()];
     const isDurable = confs.some((conf) => this.#isOnQuorum(conf, index, term));
     expectRule(isDurable, "committed is durable on a quorum", () => {
@@ -82,7 +82,7 @@ export class HostCluster implements SharedChecks {
     const record = groupRecordOf(node.disk);
     const { members } = this.#world.oracle.members();
     const confs = this.running.map(
-      ({ life, disk }) => life?.replica?.status()?.confState ?? groupRecordOf(disk)?.confState,
+      ({ boot, disk }) => boot?.replica?.status()?.confState ?? groupRecordOf(disk)?.confState,
     );
     const isCalm = confs.every(
       (conf) =>
@@ -117,31 +117,31 @@ export class HostCluster implements SharedChecks {
   }
 
   /** A node joins, or one is removed. */
-  changeMembers(dice: Dice): void {
+  changeMembers(random: SimRandom): void {
     const { plan } = this.#world;
-    const wanted = this.wanted.filter(({ disk }) => groupRecordOf(disk) !== null);
-    if (wanted.length < this.wanted.length) return;
+    const expected = this.wanted.filter(({ disk }) => groupRecordOf(disk) !== null);
+    if (expected.length < this.wanted.length) return;
     const mayJoin = this.nodes.size < plan.nodes + plan.spares;
-    if (mayJoin && (wanted.length < 3 || dice.chance(0.5))) {
+    if (mayJoin && (expected.length < 3 || random.chance(0.5))) {
       this.#add(this.nodes.size + 1, false).start();
       return;
     }
-    const staying = wanted.filter(({ isUnwanted }) => !isUnwanted);
-    if (staying.length >= 2) this.#remove(dice.pick(staying), dice);
+    const staying = expected.filter(({ isUnwanted }) => !isUnwanted);
+    if (staying.length >= 2) this.#remove(random.pick(staying), random);
   }
 
-  #remove(node: HostNode, dice: Dice): void {
+  #remove(node: HostNode, random: SimRandom): void {
     const up = this.wanted.filter(({ isUp }) => isUp);
     const { members } = this.#world.oracle.members();
     // Nobody else may be on its way in or out: the group must be able to go on without this one.
     if (up.length === 0 || members.length !== this.wanted.length) return;
     if (this.#wiped.size > 0 && members.some(({ replicaId }) => this.#wiped.has(replicaId))) return;
-    const by = dice.pick(up);
-    const { life } = by;
-    if (life === null || by.runtime === null) return;
+    const by = random.pick(up);
+    const { boot } = by;
+    if (boot === null || by.runtime === null) return;
     this.#world.trace.note(`${by.nodeId} is to remove ${node.nodeId}`);
     node.isUnwanted = true;
-    Promise.race([by.runtime.cluster.remove(node.nodeId), life.death]).catch(() => {
+    Promise.race([by.runtime.cluster.remove(node.nodeId), boot.death]).catch(() => {
       // Nobody knows whether it was: healing finds out.
     });
   }

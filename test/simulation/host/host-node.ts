@@ -2,8 +2,8 @@
 
 import type { RuntimeEvents } from "../../../src/api/events.ts";
 import { ClusterNode } from "../../../src/cluster/cluster-node.ts";
-import { HISTORY_LIMITS, RETENTION } from "../../../src/model/limits.ts";
-import type { Member } from "../../../src/model/members.ts";
+import { HISTORY_LIMITS, RETENTION } from "../../../src/model/base/limits.ts";
+import type { Member } from "../../../src/model/commands/members.ts";
 import type { Replica } from "../../../src/replica/replica.ts";
 import type { NodeCore } from "../../../src/runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../../../src/runtime/node-events.ts";
@@ -12,7 +12,7 @@ import { MemoryDisk } from "../../../src/storage/memory-disk.ts";
 import { openNode } from "../../../src/testing/custom-runtime.ts";
 import { SeededIds } from "../../../src/util/ids.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
-import { type Dice, diceFor } from "../core/random.ts";
+import { randomFor, type SimRandom } from "../core/random.ts";
 import { Violation } from "../core/violation.ts";
 import { defineProgram } from "../one-node-program.ts";
 import { groupRecordOf } from "./disk-view.ts";
@@ -20,11 +20,11 @@ import { defineFamily } from "./family.ts";
 import { gated } from "./gated-disk.ts";
 import { checkRemoval, checkStart, checkTurn } from "./journal-check.ts";
 import { LogTap } from "./log-tap.ts";
-import { ToldTransport } from "./observed-transport.ts";
+import { ObservedTransport } from "./observed-transport.ts";
 import type { Outside } from "./outside.ts";
 import { definePlaced } from "./placed.ts";
 import { definePlay } from "./play.ts";
-import { LifeCheck, type SharedChecks } from "./process-check.ts";
+import { ProcessCheck, type SharedChecks } from "./process-check.ts";
 import { ProcessScheduler } from "./process-scheduler.ts";
 import { defineQueued } from "./queued.ts";
 import { defineSerial } from "./serial.ts";
@@ -50,7 +50,7 @@ export interface Surroundings {
 }
 
 /** One process. */
-export interface Life {
+export interface Boot {
   readonly number: number;
   /** Virtual time in ms. */
   readonly startedAt: number;
@@ -64,7 +64,7 @@ export interface Life {
   /** Its wish to be closed in order. */
   isClosing: boolean;
   opened: { readonly runtime: WorkflowRuntime; readonly core: NodeCore } | null;
-  check: LifeCheck | null;
+  check: ProcessCheck | null;
   replica: Replica | null;
 }
 
@@ -86,10 +86,10 @@ export class HostNode {
   hasLeft = false;
   /** Its wall clock is ahead by so much, in ms. */
   skewMs = 0;
-  life: Life | null = null;
-  lives = 0;
+  boot: Boot | null = null;
+  boots = 0;
   #disks = 0;
-  readonly #dice: Dice;
+  readonly #rng: SimRandom;
   readonly #around: Surroundings;
 
   constructor(number: number, isFounder: boolean, around: Surroundings) {
@@ -98,18 +98,18 @@ export class HostNode {
     this.address = `${this.nodeId}:${7000 + number}`;
     this.isFounder = isFounder;
     this.#around = around;
-    this.#dice = diceFor(around.world.plan.seed, this.nodeId);
+    this.#rng = randomFor(around.world.plan.seed, this.nodeId);
     this.disk = this.#newDisk();
   }
 
   /** It is open, and neither stopped nor about to close. */
   get isUp(): boolean {
-    const { life } = this;
-    return life !== null && life.opened !== null && !life.isClosing && !life.scheduler.isStopped;
+    const { boot } = this;
+    return boot !== null && boot.opened !== null && !boot.isClosing && !boot.scheduler.isStopped;
   }
 
   get runtime(): WorkflowRuntime | null {
-    return this.life?.opened?.runtime ?? null;
+    return this.boot?.opened?.runtime ?? null;
   }
 
   /** It was removed from the cluster, or replaced: its disk is of no use any more. */
@@ -122,15 +122,15 @@ export class HostNode {
 
   /** It leads, as far as it knows. */
   get leads(): boolean {
-    return this.life?.replica?.status()?.role === "leader";
+    return this.boot?.replica?.status()?.role === "leader";
   }
 
   /** A new process, if there is none. */
   start(): void {
     const { world } = this.#around;
-    if (this.life !== null || this.hasLeft || world.isOver) return;
-    this.lives += 1;
-    const { number, lives } = this;
+    if (this.boot !== null || this.hasLeft || world.isOver) return;
+    this.boots += 1;
+    const { number, boots } = this;
     const onCallback = (): void => {
       world.trace.callback(number);
     };
@@ -144,8 +144,8 @@ export class HostNode {
       dying.signal.addEventListener("abort", () => reject(dying.signal.reason as Error));
     });
     death.catch(() => {});
-    const life: Life = {
-      number: lives,
+    const boot: Boot = {
+      number: boots,
       startedAt: world.scheduler.now(),
       scheduler,
       users,
@@ -157,17 +157,17 @@ export class HostNode {
       check: null,
       replica: null,
     };
-    this.life = life;
-    world.trace.note(`${this.nodeId}/${lives} starts`);
+    this.boot = boot;
+    world.trace.note(`${this.nodeId}/${boots} starts`);
     this.#around.reachChanged();
-    this.#open(life).catch((error: unknown) => {
-      this.#failed(life, error);
+    this.#open(boot).catch((error: unknown) => {
+      this.#failed(boot, error);
     });
   }
 
   /** The process dies: what was not synced is kept or lost by the dice, nobody hears of it again. */
   kill(why: string): void {
-    if (this.life === null) return;
+    if (this.boot === null) return;
     this.disk.crash();
     this.#bury(why);
   }
@@ -179,35 +179,35 @@ export class HostNode {
 
   /** The process is stopped, as by SIGSTOP. */
   pause(): void {
-    if (this.life === null || this.life.scheduler.isStopped) return;
+    if (this.boot === null || this.boot.scheduler.isStopped) return;
     this.#around.world.trace.note(`${this.nodeId} is stopped`);
     this.#around.world.network.pause(this.nodeId);
-    this.life.scheduler.stop();
-    this.life.users.stop();
+    this.boot.scheduler.stop();
+    this.boot.users.stop();
     this.#around.reachChanged();
   }
 
   /** It goes on: what became due runs before what has come is read, as in Node. */
-  resume(life: Life): void {
-    if (this.life !== life || !life.scheduler.isStopped) return;
+  resume(boot: Boot): void {
+    if (this.boot !== boot || !boot.scheduler.isStopped) return;
     this.#around.world.trace.note(`${this.nodeId} goes on`);
-    life.scheduler.endDrain();
-    life.users.endDrain();
+    boot.scheduler.endDrain();
+    boot.users.endDrain();
     this.#around.world.network.resume(this.nodeId);
     this.#around.reachChanged();
   }
 
   /** Closes the process in order; resolves when it is gone, in order or not. */
   async stop(drainMs: number): Promise<void> {
-    const { life } = this;
-    if (life === null || life.opened === null || !this.isUp) return;
-    life.isClosing = true;
+    const { boot } = this;
+    if (boot === null || boot.opened === null || !this.isUp) return;
+    boot.isClosing = true;
     this.#around.world.trace.note(`${this.nodeId} closes`);
     try {
-      await Promise.race([life.opened.core.close({ drainMs }), life.death]);
-      this.#ended(life);
+      await Promise.race([boot.opened.core.close({ drainMs }), boot.death]);
+      this.#ended(boot);
     } catch (error) {
-      this.#failed(life, error);
+      this.#failed(boot, error);
     }
   }
 
@@ -224,33 +224,33 @@ export class HostNode {
     return new MemoryDisk({
       name: `${this.nodeId} disk ${this.#disks}`,
       scheduler: world.scheduler,
-      seed: this.#dice.below(2 ** 31),
+      seed: this.#rng.below(2 ** 31),
       faults: { writeDelayMs },
     });
   }
 
-  async #open(life: Life): Promise<void> {
+  async #open(boot: Boot): Promise<void> {
     const { world, outside, shared, founders, seeds } = this.#around;
     const { plan, network } = world;
-    const name = `${this.nodeId}/${life.number}`;
-    const isDead = (): boolean => life.isDead;
+    const name = `${this.nodeId}/${boot.number}`;
+    const isDead = (): boolean => boot.isDead;
     const { disk, nodeId } = this;
     await checkStart({ disk, oracle: world.oracle, name });
-    if (life.isDead) return;
-    const random = diceFor(this.#dice.below(2 ** 31), "process");
-    const ids = new SeededIds(diceFor(this.#dice.below(2 ** 31), "ids"));
+    if (boot.isDead) return;
+    const random = randomFor(this.#rng.below(2 ** 31), "process");
+    const ids = new SeededIds(randomFor(this.#rng.below(2 ** 31), "ids"));
     const events = new EventHub<RuntimeEvents>(EVENT_NAMES, silentLogger);
     const opened = { error: null as Error | null };
-    this.#listen(events, life, opened);
-    const view = outside.of({ name, scheduler: life.users, isDead });
+    this.#listen(events, boot, opened);
+    const view = outside.of({ name, scheduler: boot.users, isDead });
     const [host = "", port = ""] = this.address.split(":");
     const node = await openNode({
-      scheduler: life.scheduler,
+      scheduler: boot.scheduler,
       random,
       ids,
       events,
       backend: gated(await disk.open(), {
-        process: life.scheduler,
+        process: boot.scheduler,
         beforeRemoval: (file) => world.check(() => checkRemoval({ disk, name }, file)),
         afterTurn: (file) =>
           checkTurn({ disk, name }, file).catch((error: unknown) => world.failed(error)),
@@ -276,7 +276,7 @@ export class HostNode {
         historyLimits: HISTORY_LIMITS,
         interceptStep: (_name, fn) => (step) => {
           if (!isDead()) this.#around.mayCallSteps(this, step.fencingToken.term);
-          life.check?.stepCalled(step);
+          boot.check?.stepCalled(step);
           const result = fn(step);
           if (!(result instanceof Promise)) return result;
           return result.then((value) => {
@@ -296,18 +296,18 @@ export class HostNode {
       journalFileBytes: plan.journalFileBytes,
       callTimeoutMs: plan.callTimeoutMs,
       tapLog: (replica) => {
-        life.replica = replica;
-        life.check = new LifeCheck({ world, shared, name, disk, isDead });
-        return new LogTap(replica, life.check);
+        boot.replica = replica;
+        boot.check = new ProcessCheck({ world, shared, name, disk, isDead });
+        return new LogTap(replica, boot.check);
       },
       cluster: {
         // On the clock of its process: it stops and dies with it.
         ClusterNode,
-        transport: new ToldTransport(
+        transport: new ObservedTransport(
           {
             nodeId,
-            scheduler: life.scheduler,
-            random: diceFor(this.#dice.below(2 ** 31), "transport"),
+            scheduler: boot.scheduler,
+            random: randomFor(this.#rng.below(2 ** 31), "transport"),
             wire: network.wire(nodeId),
             logger: world.isVerbose ? traceLogger(world.trace, name) : silentLogger,
             settings: { ...TRANSPORT, snapshotWindowBytes: plan.snapshotWindowBytes },
@@ -324,43 +324,43 @@ export class HostNode {
         },
       },
     });
-    if (life.isDead) return;
-    life.opened = node;
+    if (boot.isDead) return;
+    boot.opened = node;
     world.trace.note(`${name} is open`);
-    if (opened.error !== null) this.#failed(life, opened.error);
+    if (opened.error !== null) this.#failed(boot, opened.error);
   }
 
-  #listen(events: EventHub<RuntimeEvents>, life: Life, opened: { error: Error | null }): void {
+  #listen(events: EventHub<RuntimeEvents>, boot: Boot, opened: { error: Error | null }): void {
     const { world } = this.#around;
     events.on("fatal", ({ error }) => {
-      if (life.isDead) return;
+      if (boot.isDead) return;
       opened.error = error;
-      if (life.opened !== null) void this.#closeFailed(life, error);
+      if (boot.opened !== null) void this.#closeFailed(boot, error);
     });
     events.on("runBlocked", ({ workflowId, error }) => {
-      if (life.isDead) return;
+      if (boot.isDead) return;
       world.broken("no run is blocked", `${workflowId} on ${this.nodeId}: ${error.message}`);
     });
     events.on("determinismMismatch", (mismatch) => {
-      if (life.isDead) return;
+      if (boot.isDead) return;
       world.broken("functions do the same", `${this.nodeId}: ${JSON.stringify(mismatch)}`);
     });
   }
 
   /** The node closes itself; the process ends when it has. */
-  async #closeFailed(life: Life, error: Error): Promise<void> {
-    life.isClosing = true;
+  async #closeFailed(boot: Boot, error: Error): Promise<void> {
+    boot.isClosing = true;
     try {
-      await Promise.race([life.opened?.core.close({ drainMs: 0 }), life.death]);
+      await Promise.race([boot.opened?.core.close({ drainMs: 0 }), boot.death]);
     } catch {
       // What matters is why it failed.
     }
-    this.#failed(life, error);
+    this.#failed(boot, error);
   }
 
   /** A process could not go on, or not begin. */
-  #failed(life: Life, error: unknown): void {
-    if (life.isDead) return;
+  #failed(boot: Boot, error: unknown): void {
+    if (boot.isDead) return;
     const { world } = this.#around;
     if (error instanceof Violation) world.failed(error);
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
@@ -369,14 +369,14 @@ export class HostNode {
     world.trace.note(`${this.nodeId} fails: ${text}`);
     if (!isExpected) {
       const stack = error instanceof Error ? (error.stack ?? "") : "";
-      world.broken("no node fails", `${this.nodeId}/${life.number}: ${text}\n${stack}`);
+      world.broken("no node fails", `${this.nodeId}/${boot.number}: ${text}\n${stack}`);
     }
     this.kill("it failed");
   }
 
-  #ended(life: Life): void {
-    if (life.isDead) return;
-    const { waiting } = life.scheduler;
+  #ended(boot: Boot): void {
+    if (boot.isDead) return;
+    const { waiting } = boot.scheduler;
     if (waiting > 0) {
       const message = `${this.nodeId} has ${waiting} timers after it was closed`;
       this.#around.world.broken("nothing is left behind", message);
@@ -385,17 +385,17 @@ export class HostNode {
   }
 
   #bury(why: string): void {
-    const { life } = this;
-    if (life === null) return;
+    const { boot } = this;
+    if (boot === null) return;
     const { world } = this.#around;
-    life.isDead = true;
-    this.life = null;
-    world.trace.note(`${this.nodeId}/${life.number} ends: ${why}`);
-    life.scheduler.kill();
-    life.users.kill();
+    boot.isDead = true;
+    this.boot = null;
+    world.trace.note(`${this.nodeId}/${boot.number} ends: ${why}`);
+    boot.scheduler.kill();
+    boot.users.kill();
     this.disk.cancelCrash();
     world.network.crash(this.nodeId);
-    life.dying.abort(new ProcessDied(`${this.nodeId}: ${why}`));
+    boot.dying.abort(new ProcessDied(`${this.nodeId}: ${why}`));
     this.#around.reachChanged();
   }
 }

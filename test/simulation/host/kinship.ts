@@ -1,9 +1,13 @@
 /** Tracks the committed calls between runs: the messages that they have sent, and their children. */
 import type { Effect } from "../../../src/machine/effects.ts";
-import { decodeBatch } from "../../../src/model/batch.ts";
-import { type ChildPolicy, decodeCommand, type ParentRef } from "../../../src/model/command.ts";
+import {
+  type ChildPolicy,
+  decodeCommand,
+  type ParentRef,
+} from "../../../src/model/commands/command.ts";
 import type { RunEvent } from "../../../src/model/history-event.ts";
-import { sendIds } from "../../../src/workflow/execution/send-ids.ts";
+import { decodeBatch } from "../../../src/model/wire/batch.ts";
+import { sendIds } from "../../../src/workflow/execution/context/send-ids.ts";
 import { expectRule } from "../core/violation.ts";
 
 interface Child {
@@ -48,13 +52,13 @@ export class Kinship {
       const { command } = effect.event;
       if (command.type !== "Sent" && command.type !== "ChildEnded") return;
       const name = nameOf(command.runId, command.key);
-      const told = `${command.type} ${name}`;
+      const reported = `${command.type} ${name}`;
       expectRule(
-        !this.#told.has(told),
+        !this.#told.has(reported),
         "a run is told once",
-        () => `${told} of ${command.workflowId}`,
+        () => `${reported} of ${command.workflowId}`,
       );
-      this.#told.add(told);
+      this.#told.add(reported);
       if (command.type === "ChildEnded") this.#owed.delete(name);
     }
   }

@@ -7,8 +7,8 @@ import type {
   Proposal,
   ProposalSource,
   ReplicatedLog,
-} from "../../../src/model/replicated-log.ts";
-import type { StateChanges, StateReader } from "../../../src/model/state-reader.ts";
+} from "../../../src/model/state/replicated-log.ts";
+import type { StateChanges, StateReader } from "../../../src/model/state/state-reader.ts";
 
 /** State that follows from what was applied. */
 export interface SavedState extends AppliedPosition {

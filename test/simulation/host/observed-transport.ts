@@ -3,19 +3,19 @@ import { NodeTransport, type NodeTransportOptions } from "../../../src/transport
 import type { GroupMessage } from "../../../src/transport/transport.ts";
 
 /** Hears for how many ticks a node stands by another one. */
-export type OnTold = (to: string, ticks: number) => void;
+export type OnNotice = (to: string, ticks: number) => void;
 
-export class ToldTransport extends NodeTransport {
-  readonly #onTold: OnTold;
+export class ObservedTransport extends NodeTransport {
+  readonly #onNotice: OnNotice;
 
-  constructor(options: NodeTransportOptions, onTold: OnTold) {
+  constructor(options: NodeTransportOptions, onNotice: OnNotice) {
     super(options);
-    this.#onTold = onTold;
+    this.#onNotice = onNotice;
   }
 
   override send(nodeId: string, messages: readonly GroupMessage[]): void {
     for (const { message } of messages) {
-      if (message.type === "heartbeatResponse") this.#onTold(nodeId, message.waitTicks);
+      if (message.type === "heartbeatResponse") this.#onNotice(nodeId, message.waitTicks);
     }
     super.send(nodeId, messages);
   }

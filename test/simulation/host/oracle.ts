@@ -5,16 +5,16 @@
 
 import type { Effect } from "../../../src/machine/effects.ts";
 import { Machine } from "../../../src/machine/machine.ts";
-import { batchMachineTime, decodeBatch } from "../../../src/model/batch.ts";
+import type { RunStatusName } from "../../../src/model/base/names.ts";
 import {
   type Checkpoint,
   type Command,
   decodeCommand,
   type Outcome,
-} from "../../../src/model/command.ts";
-import type { RunStatusName } from "../../../src/model/history-event.ts";
-import type { Members } from "../../../src/model/members.ts";
+} from "../../../src/model/commands/command.ts";
+import type { Members } from "../../../src/model/commands/members.ts";
 import { decodePayload } from "../../../src/model/values/payload-codec.ts";
+import { batchMachineTime, decodeBatch } from "../../../src/model/wire/batch.ts";
 import { idempotencyKeyOf } from "../../../src/workflow/attempt/step-run.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 import { expectRule } from "../core/violation.ts";
@@ -304,9 +304,9 @@ export class Oracle {
 
   /** The last part of a play's result is what its handler was given. */
   #expectHandled(workflowId: string, accepted: unknown[], result: unknown[]): void {
-    const [sent, given] = [accepted, result.at(-1)].map((one) => JSON.stringify(one));
-    expectRule(sent === given, "accepted signals are handled", () => {
-      return `${workflowId} was sent ${sent}, its handler was given ${given}`;
+    const [sent, input] = [accepted, result.at(-1)].map((one) => JSON.stringify(one));
+    expectRule(sent === input, "accepted signals are handled", () => {
+      return `${workflowId} was sent ${sent}, its handler was given ${input}`;
     });
   }
 

@@ -4,7 +4,7 @@
  */
 import type { ReplicaLimits, TimingOptions } from "../../../src/replica/options.ts";
 import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";
-import { type Dice, diceFor } from "../core/random.ts";
+import { randomFor, type SimRandom } from "../core/random.ts";
 
 /** Classes of faults. Each has its own dice, so that one can be left out of a seed. */
 export const FAULTS = [
@@ -107,129 +107,129 @@ const PRODUCT_RATIO = 0.3;
 
 /** The plan of a seed. */
 export function planOf({ seed, without = [], hasLearners = false }: PlanOptions): HostPlan {
-  const dice = diceFor(seed, "plan");
-  const faults = drawFaults(dice, without);
-  const isProduct = dice.chance(PRODUCT_RATIO);
-  const delayMinMs = dice.pick([0.05, 0.05, 0.5]);
+  const random = randomFor(seed, "plan");
+  const faults = drawFaults(random, without);
+  const isProduct = random.chance(PRODUCT_RATIO);
+  const delayMinMs = random.pick([0.05, 0.05, 0.5]);
   return {
     seed,
     faults,
-    nodes: dice.pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]) + (hasLearners ? 3 : 0),
+    nodes: random.pick([1, 2, 3, 3, 3, 3, 3, 4, 5, 5]) + (hasLearners ? 3 : 0),
     voters: hasLearners
-      ? { votersMax: 3, replaceVoterAfterMs: diceFor(seed, "voters").pick([50, 200, 1000]) }
+      ? { votersMax: 3, replaceVoterAfterMs: randomFor(seed, "voters").pick([50, 200, 1000]) }
       : {},
-    spares: dice.between(1, 2),
-    faultyMs: dice.pick([600, 1200, 2500]),
-    faultMeanMs: dice.pick([80, 250, 600]),
-    timing: drawTiming(dice, isProduct),
-    limits: drawLimits(dice, isProduct),
-    trailingEntries: dice.pick([0, 1, 2, 4, 20, 10_000]),
-    snapshotWindowBytes: dice.pick([1024, 1024, 4 * 1024 * 1024]),
-    replay: dice.chance(0.25) ? "always" : "onEviction",
-    idleEvictionMs: dice.pick([5, 40, 60_000]),
-    maxResidentRuns: dice.pick([1, 3, 10_000, 10_000]),
-    callTimeoutMs: dice.pick([300, 1000, 5000]),
+    spares: random.between(1, 2),
+    faultyMs: random.pick([600, 1200, 2500]),
+    faultMeanMs: random.pick([80, 250, 600]),
+    timing: drawTiming(random, isProduct),
+    limits: drawLimits(random, isProduct),
+    trailingEntries: random.pick([0, 1, 2, 4, 20, 10_000]),
+    snapshotWindowBytes: random.pick([1024, 1024, 4 * 1024 * 1024]),
+    replay: random.chance(0.25) ? "always" : "onEviction",
+    idleEvictionMs: random.pick([5, 40, 60_000]),
+    maxResidentRuns: random.pick([1, 3, 10_000, 10_000]),
+    callTimeoutMs: random.pick([300, 1000, 5000]),
     network: {
       delayMinMs,
-      delayMaxMs: delayMinMs + dice.pick([0.2, 1, 5, 25]),
-      lossRate: dice.pick([0.002, 0.02, 0.08]),
-      duplicateRate: dice.pick([0.01, 0.1]),
-      stallMs: dice.pick([300, 1000, 7500]),
+      delayMaxMs: delayMinMs + random.pick([0.2, 1, 5, 25]),
+      lossRate: random.pick([0.002, 0.02, 0.08]),
+      duplicateRate: random.pick([0.01, 0.1]),
+      stallMs: random.pick([300, 1000, 7500]),
     },
-    writeDelayMs: dice.pick([0, 0.2, 1, 4]),
-    stepPlacement: diceFor(seed, "places").pick(["any", "others", "others"]),
+    writeDelayMs: random.pick([0, 0.2, 1, 4]),
+    stepPlacement: randomFor(seed, "places").pick(["any", "others", "others"]),
     runs: [
-      ...Array.from({ length: dice.between(1, 6) }, (_, at) => drawRun(dice, at)),
-      ...drawFamilies(diceFor(seed, "families")),
-      ...drawSerials(diceFor(seed, "serials")),
-      ...drawQueued(diceFor(seed, "queued")),
-      ...drawPlaced(diceFor(seed, "placed")),
-      ...drawStreamed(diceFor(seed, "words")),
+      ...Array.from({ length: random.between(1, 6) }, (_, at) => drawRun(random, at)),
+      ...drawFamilies(randomFor(seed, "families")),
+      ...drawSerials(randomFor(seed, "serials")),
+      ...drawQueued(randomFor(seed, "queued")),
+      ...drawPlaced(randomFor(seed, "placed")),
+      ...drawStreamed(randomFor(seed, "words")),
     ],
-    journalFileBytes: dice.pick([256, 256, 4096, 4096, 16 * 1024, 64 * 1024, JOURNAL_FILE_BYTES]),
+    journalFileBytes: random.pick([256, 256, 4096, 4096, 16 * 1024, 64 * 1024, JOURNAL_FILE_BYTES]),
   };
 }
 
-function drawFaults(dice: Dice, without: readonly Fault[]): ReadonlySet<Fault> {
-  const isCalm = dice.chance(CALM_RATIO);
+function drawFaults(random: SimRandom, without: readonly Fault[]): ReadonlySet<Fault> {
+  const isCalm = random.chance(CALM_RATIO);
   const chosen = new Set<Fault>();
   for (const fault of FAULTS) {
     // Drawn for each, so that leaving one out changes nothing else.
-    const isDrawn = dice.chance(FAULT_RATIO);
+    const isDrawn = random.chance(FAULT_RATIO);
     if (isDrawn && !isCalm && !without.includes(fault)) chosen.add(fault);
   }
   return chosen;
 }
 
-function drawTiming(dice: Dice, isProduct: boolean): HostPlan["timing"] {
-  const [tickMs, heartbeatTicks, electionTicks] = dice.pick([
+function drawTiming(random: SimRandom, isProduct: boolean): HostPlan["timing"] {
+  const [tickMs, heartbeatTicks, electionTicks] = random.pick([
     [15, 2, 8],
     [10, 1, 5],
     [20, 3, 10],
   ] as const);
-  const idleFlushMs = dice.pick([50, 5, 200]);
+  const idleFlushMs = random.pick([50, 5, 200]);
   if (isProduct) return { tickMs: 15, heartbeatTicks: 2, electionTicks: 8, idleFlushMs: 50 };
   return { tickMs, heartbeatTicks, electionTicks, idleFlushMs, snapshotStallMs: 2000 };
 }
 
-function drawLimits(dice: Dice, isProduct: boolean): ReplicaLimits {
+function drawLimits(random: SimRandom, isProduct: boolean): ReplicaLimits {
   const limits = {
-    entryBytesMax: dice.pick([1024, 16 * 1024, 1024 * 1024]),
-    windowBytes: dice.pick([4096, 4 * 1024 * 1024]),
-    snapshotChunkBytes: dice.pick([1024, 1024, 256 * 1024]),
-    inFlightBytesMax: dice.pick([16 * 1024, 64 * 1024 * 1024]),
+    entryBytesMax: random.pick([1024, 16 * 1024, 1024 * 1024]),
+    windowBytes: random.pick([4096, 4 * 1024 * 1024]),
+    snapshotChunkBytes: random.pick([1024, 1024, 256 * 1024]),
+    inFlightBytesMax: random.pick([16 * 1024, 64 * 1024 * 1024]),
   };
   return isProduct ? {} : limits;
 }
 
-function drawFamilies(dice: Dice): RunPlan[] {
-  return Array.from({ length: dice.pick([0, 0, 1, 2]) }, (_, at) => {
-    return { ...drawRun(dice, at), workflowId: `family-${at}`, workflow: "family" };
+function drawFamilies(random: SimRandom): RunPlan[] {
+  return Array.from({ length: random.pick([0, 0, 1, 2]) }, (_, at) => {
+    return { ...drawRun(random, at), workflowId: `family-${at}`, workflow: "family" };
   });
 }
 
-function drawSerials(dice: Dice): RunPlan[] {
-  return Array.from({ length: dice.pick([0, 0, 1, 2]) }, (_, at) => {
-    return { ...drawRun(dice, at), workflowId: `serial-${at}`, workflow: "serial" };
+function drawSerials(random: SimRandom): RunPlan[] {
+  return Array.from({ length: random.pick([0, 0, 1, 2]) }, (_, at) => {
+    return { ...drawRun(random, at), workflowId: `serial-${at}`, workflow: "serial" };
   });
 }
 
-function drawQueued(dice: Dice): RunPlan[] {
-  return Array.from({ length: dice.pick([0, 0, 2, 3]) }, (_, at) => {
-    return { ...drawRun(dice, at), workflowId: `queued-${at}`, workflow: "queued" };
+function drawQueued(random: SimRandom): RunPlan[] {
+  return Array.from({ length: random.pick([0, 0, 2, 3]) }, (_, at) => {
+    return { ...drawRun(random, at), workflowId: `queued-${at}`, workflow: "queued" };
   });
 }
 
 /** Enough of them to wait for each other. */
-function drawPlaced(dice: Dice): RunPlan[] {
-  return Array.from({ length: dice.pick([0, 0, 4, 8]) }, (_, at) => {
-    return { ...drawRun(dice, at), workflowId: `placed-${at}`, workflow: "placed" };
+function drawPlaced(random: SimRandom): RunPlan[] {
+  return Array.from({ length: random.pick([0, 0, 4, 8]) }, (_, at) => {
+    return { ...drawRun(random, at), workflowId: `placed-${at}`, workflow: "placed" };
   });
 }
 
-function drawStreamed(dice: Dice): RunPlan[] {
-  return Array.from({ length: dice.pick([0, 0, 0, 0, 1]) }, (_, at) => {
-    return { ...drawRun(dice, at), workflowId: `streamed-${at}`, workflow: "streamed" };
+function drawStreamed(random: SimRandom): RunPlan[] {
+  return Array.from({ length: random.pick([0, 0, 0, 0, 1]) }, (_, at) => {
+    return { ...drawRun(random, at), workflowId: `streamed-${at}`, workflow: "streamed" };
   });
 }
 
-function drawRun(dice: Dice, at: number): RunPlan {
-  const how = dice.pick(["cancel", "cancel", "terminate"] as const);
-  const afterMs = dice.below(900);
-  const isEnded = dice.chance(0.25);
-  const isTimed = dice.chance(0.08);
-  const runTimeoutMs = dice.between(50, 1500);
-  const isDelayed = dice.chance(0.1);
+function drawRun(random: SimRandom, at: number): RunPlan {
+  const how = random.pick(["cancel", "cancel", "terminate"] as const);
+  const afterMs = random.below(900);
+  const isEnded = random.chance(0.25);
+  const isTimed = random.chance(0.08);
+  const runTimeoutMs = random.between(50, 1500);
+  const isDelayed = random.chance(0.1);
   return {
     workflowId: `run-${at}`,
-    workflow: dice.chance(0.35) ? "program" : "play",
-    seed: dice.below(2 ** 31),
-    length: dice.between(1, 14),
-    startAtMs: dice.below(500),
-    signals: dice.pick([0, 2, 6]),
-    signalEveryMs: dice.between(1, 120),
+    workflow: random.chance(0.35) ? "program" : "play",
+    seed: random.below(2 ** 31),
+    length: random.between(1, 14),
+    startAtMs: random.below(500),
+    signals: random.pick([0, 2, 6]),
+    signalEveryMs: random.between(1, 120),
     end: isEnded ? { how, afterMs } : null,
     runTimeoutMs: isTimed ? runTimeoutMs : null,
-    startDelayMs: isDelayed ? dice.between(1, 200) : 0,
+    startDelayMs: isDelayed ? random.between(1, 200) : 0,
   };
 }

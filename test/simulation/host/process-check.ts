@@ -4,7 +4,11 @@
  */
 
 import type { StepContext } from "../../../src/api/context.ts";
-import type { BecameLeader, CommittedBatch, LogEvent } from "../../../src/model/replicated-log.ts";
+import type {
+  BecameLeader,
+  CommittedBatch,
+  LogEvent,
+} from "../../../src/model/state/replicated-log.ts";
 import type { MemoryDisk } from "../../../src/storage/memory-disk.ts";
 import { expectRule } from "../core/violation.ts";
 import { groupRecordOf, stateRowsOf } from "./disk-view.ts";
@@ -26,7 +30,7 @@ export interface SharedChecks {
 }
 
 /** Which process it is. */
-export interface LifeCheckOptions {
+export interface ProcessCheckOptions {
   readonly world: World;
   readonly shared: SharedChecks;
   /** Node and life, as `n1/3`. */
@@ -35,15 +39,15 @@ export interface LifeCheckOptions {
   readonly isDead: () => boolean;
 }
 
-export class LifeCheck implements LogObserver {
-  readonly #options: LifeCheckOptions;
+export class ProcessCheck implements LogObserver {
+  readonly #options: ProcessCheckOptions;
   #print: StatePrint;
   #generation: number;
   #applied: number;
   #leads: BecameLeader | null = null;
 
   /** Reads the disk as the process finds it. @throws {Violation} when its state is not that of its applied index. */
-  constructor(options: LifeCheckOptions) {
+  constructor(options: ProcessCheckOptions) {
     this.#options = options;
     const { disk, name } = options;
     const record = groupRecordOf(disk);

@@ -16,13 +16,13 @@ export interface QueuedStep {
   readonly isDead: () => boolean;
 }
 
-interface Begun extends QueuedStep {
+interface StartedStep extends QueuedStep {
   readonly atMs: number;
 }
 
 export class QueueCheck {
   readonly #world: World;
-  readonly #begun = new Set<Begun>();
+  readonly #begun = new Set<StartedStep>();
 
   constructor(world: World) {
     this.#world = world;
@@ -30,20 +30,20 @@ export class QueueCheck {
 
   /** Does the work of a step of the queue. @throws whatever that throws */
   async during<T>(queued: QueuedStep, work: () => Promise<T>): Promise<T> {
-    const begun = { ...queued, atMs: this.#world.scheduler.now() };
-    this.#begun.add(begun);
+    const started = { ...queued, atMs: this.#world.scheduler.now() };
+    this.#begun.add(started);
     if (!queued.isDead()) this.#world.check(() => this.#expectRoom(queued.step));
     try {
       return await work();
     } finally {
-      this.#begun.delete(begun);
+      this.#begun.delete(started);
     }
   }
 
   #expectRoom({ fencingToken: { term }, idempotencyKey, attempt }: StepContext): void {
     // A message that is lost may break a connection, and the leader takes the node for lost.
     if (this.#world.plan.faults.has("loss")) return;
-    const counted = [...this.#begun].filter((begun) => this.#counts(begun, term));
+    const counted = [...this.#begun].filter((started) => this.#counts(started, term));
     expectRule(
       counted.length <= (NARROW.concurrency ?? 0),
       "a queue takes no more than it may",
@@ -54,7 +54,7 @@ export class QueueCheck {
     );
   }
 
-  #counts({ workflowId, step, isDead, atMs }: Begun, term: number): boolean {
+  #counts({ workflowId, step, isDead, atMs }: StartedStep, term: number): boolean {
     const { oracle, steadySince } = this.#world;
     const { idempotencyKey, attempt, abortSignal, nodeId, fencingToken } = step;
     if (isDead() || abortSignal.aborted || steadySince(nodeId) > atMs) return false;

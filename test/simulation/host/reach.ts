@@ -7,7 +7,7 @@
  * heals. The time that counts is when the heartbeat can have been sent.
  */
 import { expectRule } from "../core/violation.ts";
-import type { HostNode, Life } from "./host-node.ts";
+import type { Boot, HostNode } from "./host-node.ts";
 import type { World } from "./world.ts";
 
 /** Clocks and timers of a process are this coarse, in ms. */
@@ -78,7 +78,7 @@ export class Reach {
   mayCallSteps(caller: HostNode, node: HostNode): void {
     const { scheduler, electionMs } = this.#world;
     const now = scheduler.now();
-    const conf = (node.life ?? caller.life)?.replica?.status()?.confState;
+    const conf = (node.boot ?? caller.boot)?.replica?.status()?.confState;
     // One that is alone is its own majority. While a configuration changes it is not known who counts.
     if (conf === undefined || conf.voters.length === 1 || conf.votersOutgoing.length > 0) return;
     const { members } = this.#world.oracle.members();
@@ -106,18 +106,18 @@ export class Reach {
 
   #isSteady(node: HostNode): boolean {
     const { network } = this.#world;
-    const others = [...this.#nodes.values()].filter((one) => one !== node && one.life !== null);
+    const others = [...this.#nodes.values()].filter((one) => one !== node && one.boot !== null);
     return (
-      isAwake(node.life) &&
+      isAwake(node.boot) &&
       others.every(({ nodeId }) => {
         return !network.isCut(nodeId, node.nodeId) && !network.isCut(node.nodeId, nodeId);
       })
     );
   }
 
-  #standingOf({ nodeId, life }: HostNode): Standing {
+  #standingOf({ nodeId, boot }: HostNode): Standing {
     const known = this.#standings.get(nodeId);
-    const { voters, votersOutgoing } = life?.replica?.status()?.confState ?? {};
+    const { voters, votersOutgoing } = boot?.replica?.status()?.confState ?? {};
     const conf = JSON.stringify([voters, votersOutgoing]);
     if (known?.conf === conf) return known;
     const standing = { conf, since: this.#world.scheduler.now() };
@@ -142,13 +142,13 @@ export class Reach {
 
   #update(link: Link, node: HostNode, other: HostNode): void {
     const { network, scheduler } = this.#world;
-    const isRunning = isAwake(node.life);
-    link.isOpen = isRunning && other.life !== null && !network.isCut(node.nodeId, other.nodeId);
-    const isBack = isRunning && isAwake(other.life) && !network.isCut(other.nodeId, node.nodeId);
+    const isRunning = isAwake(node.boot);
+    link.isOpen = isRunning && other.boot !== null && !network.isCut(node.nodeId, other.nodeId);
+    const isBack = isRunning && isAwake(other.boot) && !network.isCut(other.nodeId, node.nodeId);
     link.backSince = isBack ? (link.backSince ?? scheduler.now()) : null;
   }
 }
 
-function isAwake(life: Life | null): boolean {
-  return life !== null && !life.scheduler.isStopped;
+function isAwake(boot: Boot | null): boolean {
+  return boot !== null && !boot.scheduler.isStopped;
 }

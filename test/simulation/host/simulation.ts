@@ -22,7 +22,7 @@ export interface HostSummary {
   /** Steps that another node than the leader has carried out. */
   readonly elsewhere: number;
   readonly acknowledged: number;
-  readonly lives: number;
+  readonly boots: number;
   readonly terms: number;
   readonly virtualMs: number;
 }
@@ -95,7 +95,7 @@ export class HostSimulation {
       effects: this.#outside.effectCount,
       elsewhere: this.#cluster.elsewhere,
       acknowledged: this.#clients.acknowledged,
-      lives: this.#cluster.all.reduce((sum, { lives }) => sum + lives, 0),
+      boots: this.#cluster.all.reduce((sum, { boots }) => sum + boots, 0),
       terms: this.#cluster.leaders.size,
       virtualMs: Math.round(scheduler.now()),
     };
@@ -112,7 +112,7 @@ export class HostSimulation {
     for (const node of this.#cluster.all) {
       node.disk.cancelCrash();
       node.disk.setFaults({ slowWriteRatio: 0, failWriteRatio: 0, failSyncRatio: 0 });
-      if (node.life !== null) node.resume(node.life);
+      if (node.boot !== null) node.resume(node.boot);
     }
     this.#cluster.reach.changed();
     this.#keepUp(world.scheduler.now());
@@ -122,11 +122,11 @@ export class HostSimulation {
   #keepUp(healedAt: number): void {
     const { scheduler } = this.world;
     for (const node of this.#cluster.running) {
-      const { life } = node;
-      const knowsLeader = life?.opened !== null && (life?.replica?.status()?.leader ?? 0) !== 0;
-      const since = Math.max(life?.startedAt ?? 0, healedAt);
+      const { boot } = node;
+      const knowsLeader = boot?.opened !== null && (boot?.replica?.status()?.leader ?? 0) !== 0;
+      const since = Math.max(boot?.startedAt ?? 0, healedAt);
       // Those whom it knew may all have moved while it did: then only its next start, with addresses of now, can help.
-      const isLost = life !== null && !knowsLeader && scheduler.now() - since > OPEN_MS;
+      const isLost = boot !== null && !knowsLeader && scheduler.now() - since > OPEN_MS;
       if (isLost) node.kill("it finds no cluster");
       node.start();
     }
@@ -138,12 +138,12 @@ export class HostSimulation {
   #isTogether(): boolean {
     const { oracle, plan } = this.world;
     const { members } = oracle.members();
-    return this.#cluster.wanted.every(({ life, nodeId, runtime }) => {
+    return this.#cluster.wanted.every(({ boot, nodeId, runtime }) => {
       const own = members.find((member) => member.nodeId === nodeId);
-      const { voters = [], learners = [] } = life?.replica?.status()?.confState ?? {};
+      const { voters = [], learners = [] } = boot?.replica?.status()?.confState ?? {};
       const settled = voters.length === plan.voters.votersMax ? [...voters, ...learners] : voters;
       const hasRole = own !== undefined && settled.includes(own.replicaId);
-      return runtime !== null && hasRole && life?.check?.applied === oracle.lastIndex;
+      return runtime !== null && hasRole && boot?.check?.applied === oracle.lastIndex;
     });
   }
 
@@ -152,11 +152,11 @@ export class HostSimulation {
     const ask = async (node: HostNode): Promise<void> => {
       for (const { workflowId } of this.plan.runs) await this.#clients.ask(workflowId, node);
     };
-    const asked = this.#watch(Promise.all(this.#cluster.wanted.map(ask)));
+    const requested = this.#watch(Promise.all(this.#cluster.wanted.map(ask)));
     await this.#expect(
       "all nodes answer",
       ORDER_MS,
-      () => asked.isDone,
+      () => requested.isDone,
       () => "they do not",
     );
   }
@@ -185,9 +185,9 @@ export class HostSimulation {
       .map(
         ({ workflowId }) => `${workflowId} ${oracle.runs.get(workflowId)?.status ?? "not started"}`,
       );
-    const waiting = this.#cluster.all.map(({ life, nodeId, leads }) => {
-      const isOpen = life !== null && !life.isClosing;
-      const runs = isOpen ? life.opened?.core.group.waitingRuns(10) : undefined;
+    const waiting = this.#cluster.all.map(({ boot, nodeId, leads }) => {
+      const isOpen = boot !== null && !boot.isClosing;
+      const runs = isOpen ? boot.opened?.core.group.waitingRuns(10) : undefined;
       return `${nodeId}${leads ? " (leads)" : ""}: ${JSON.stringify(runs ?? null)}`;
     });
     return [...left, ...waiting, this.#apart()].join("\n  ");
@@ -195,11 +195,11 @@ export class HostSimulation {
 
   #apart(): string {
     const { oracle } = this.world;
-    const standings = this.#cluster.all.map(({ life, nodeId, isRemoved }) => {
-      const status = life?.replica?.status();
+    const standings = this.#cluster.all.map(({ boot, nodeId, isRemoved }) => {
+      const status = boot?.replica?.status();
       const { role = "", term = 0, confState = null } = status ?? {};
-      const what = life === null ? "down" : life.opened === null ? "opening" : "open";
-      return `${nodeId} ${what}${isRemoved ? " removed" : ""} ${role} ${term} applied ${life?.check?.applied} ${JSON.stringify(confState)}`;
+      const what = boot === null ? "down" : boot.opened === null ? "opening" : "open";
+      return `${nodeId} ${what}${isRemoved ? " removed" : ""} ${role} ${term} applied ${boot?.check?.applied} ${JSON.stringify(confState)}`;
     });
     const members = JSON.stringify(oracle.members().members);
     return [`committed ${oracle.lastIndex}, members ${members}`, ...standings].join("\n  ");
@@ -246,6 +246,6 @@ export class HostSimulation {
 }
 
 /** Attempts that a node carries out for others, or remembers. */
-function attemptsAt({ life }: HostNode): number {
-  return life?.opened?.core.group.assignedAttempts ?? 0;
+function attemptsAt({ boot }: HostNode): number {
+  return boot?.opened?.core.group.assignedAttempts ?? 0;
 }

@@ -45,7 +45,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "host: steps before the term's first entry",
     "a leader drives before it has applied what earlier leaders have committed",
     {
-      file: "src/workflow/apply/state-host.ts",
+      file: "src/workflow/apply/apply-loop.ts",
       original: `    if (this.#appliedIndex < this.#firstIndex) return;
 `,
       replacement: "",
@@ -167,7 +167,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: queued fork not held", "a fork that waits in a queue runs its steps", {
       file: "src/machine/queues.ts",
-      original: "isWaitingFork ? run.parkedThrough : run.pauseSeq",
+      original: "isWaitingFork ? run.suspendedThrough : run.pauseSeq",
       replacement: "isWaitingFork ? null : run.pauseSeq",
       scenario: "a queued fork runs no step before its turn",
     }),
@@ -193,9 +193,9 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   },
   {
     ...mutant("host: rates forgotten", "a node that starts again knows of no earlier start", {
-      file: "src/workflow/apply/state-host.ts",
-      original: "restoreStarts(queues, given)",
-      replacement: "restoreStarts(queues, { ...given, value: new Uint8Array(0) })",
+      file: "src/workflow/apply/apply-loop.ts",
+      original: "restoreStarts(queues, input)",
+      replacement: "restoreStarts(queues, { ...input, value: new Uint8Array(0) })",
       scenario: "a queue's rate holds over a restart",
     }),
     simulator: "host",
@@ -207,7 +207,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     replacement: "",
   }),
   hostPatch("host: sent under a fresh id", "each leader sends a call of a run anew", {
-    file: "src/workflow/execution/run-calls.ts",
+    file: "src/workflow/execution/context/other-runs.ts",
     original: "const ids = sendIds(runId, key);",
     replacement: "const ids = sendIds(crypto.getRandomValues(new Uint8Array(16)), key);",
   }),

@@ -84,8 +84,10 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
       "a vote is lost with the file that it was written to",
       {
         file: RECORD,
-        original: "return { group, ...hardState, toldIndex, ...originFields(last) };",
-        replacement: "return { group, ...hardState, vote: 0, toldIndex, ...originFields(last) };",
+        original:
+          "return { group, ...hardState, toldIndex: notifiedIndex, ...originFields(last) };",
+        replacement:
+          "return { group, ...hardState, vote: 0, toldIndex: notifiedIndex, ...originFields(last) };",
       },
       {
         file: LOADER,

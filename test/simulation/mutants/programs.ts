@@ -3,12 +3,12 @@ import { type Mutant, mutant } from "./mutant.ts";
 
 export const PROGRAM_MUTANTS: readonly Mutant[] = [
   mutant("programs: assignment not shown", "a variable shows its value only after the commit", {
-    file: "src/workflow/execution/replicated-var.ts",
+    file: "src/workflow/execution/context/replicated-var.ts",
     original: "this.#options.rules < 2 ? this.#consumed : this.#assigned",
     replacement: "this.#consumed",
   }),
   mutant("programs: ends before its clean-up", "a run ends while a saga is being undone", {
-    file: "src/workflow/execution/function-call.ts",
+    file: "src/workflow/execution/function-execution.ts",
     original: "if (this.#rules < 2 || (continuation.next !== null",
     replacement: "if (this.#rules < 3 || (continuation.next !== null",
   }),
@@ -18,7 +18,7 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
     replacement: "[...compensations, ...failures]",
   }),
   mutant("programs: early update not validated", "an update to a waiting run overdraws", {
-    file: "src/workflow/execution/updates.ts",
+    file: "src/workflow/execution/context/updates.ts",
     original: '!isCalled && rules >= 2 ? "early" : validate !== undefined',
     replacement: "validate !== undefined",
   }),

@@ -32,7 +32,7 @@ interface Ended {
 }
 
 /** Longer than any seed takes. */
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Rejects when it cannot be planted. */
@@ -54,12 +54,12 @@ async function simulate(mutant: Mutant, effort: Effort): Promise<Fate> {
   const known = effort.knownSeeds?.[name];
   if (known !== undefined) {
     const args = ["--seed", String(known), ...options];
-    const fate = fateBy(await run(script, args, effort.seconds * 1000 + PATIENCE_MS), known);
+    const fate = fateBy(await run(script, args, effort.seconds * 1000 + TIMEOUT_MS), known);
     if (fate.isCaught) return fate;
   }
   const { seconds, from } = effort;
   const args = ["--seconds", String(seconds), "--from", String(from), ...options];
-  return fateBy(await run(script, args, seconds * 1000 + PATIENCE_MS), from);
+  return fateBy(await run(script, args, seconds * 1000 + TIMEOUT_MS), from);
 }
 
 function fateBy({ code, stdout, stderr }: Ended, from: number): Fate {
@@ -78,7 +78,7 @@ async function playScenario(mutant: Mutant, scenario: string): Promise<Fate> {
   const folder = simulator === "host" ? "host/scenarios" : "scenarios";
   const entry = `test/simulation/${folder}/main.ts`;
   const script = buildPatched({ name: `${folderOf(name)}-scenario`, entry, patches });
-  const { code, stderr } = await run(script, [scenario], PATIENCE_MS);
+  const { code, stderr } = await run(script, [scenario], TIMEOUT_MS);
   const isCaught = code === 1 && stderr.includes("scenario failed:");
   return { isCaught, seeds: 0, by: isCaught ? `"${scenario}"` : stderr.slice(0, 300) };
 }

@@ -3,7 +3,7 @@ import type { Mutant, Patch } from "./mutant.ts";
 
 const OVERLAY = "src/storage/group/overlay.ts";
 const RUN_END = "src/machine/run-end.ts";
-const STATE_HOST = "src/workflow/apply/state-host.ts";
+const STATE_HOST = "src/workflow/apply/apply-loop.ts";
 
 function state(name: string, story: string, ...patches: readonly Patch[]): Mutant {
   return { name: `host: ${name}`, story, patches, simulator: "host" };

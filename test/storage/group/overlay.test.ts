@@ -2,14 +2,14 @@
 // all changes applied before the call.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { orderedNumber } from "../../../src/model/key-parts.ts";
-import { RowTail, type TailOwner } from "../../../src/model/row-tail.ts";
+import { orderedNumber } from "../../../src/model/state/key-parts.ts";
+import { RowTail, type TailOwner } from "../../../src/model/state/row-tail.ts";
 import type {
   AppliedChanges,
   KeyRange,
   ScanOptions,
   StateChanges,
-} from "../../../src/model/state-reader.ts";
+} from "../../../src/model/state/state-reader.ts";
 import { Overlay } from "../../../src/storage/group/overlay.ts";
 import { MemoryTable } from "../../../src/storage/memory-disk.ts";
 import { PrefixReader } from "../../../src/storage/table/prefix-reader.ts";

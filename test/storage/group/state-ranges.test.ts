@@ -1,6 +1,6 @@
 // Goal: all rows of stale ranges are removed, but none that may still be read. Method: a table whose scans the test releases.
 import { expect, test } from "vitest";
-import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state-reader.ts";
+import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state/state-reader.ts";
 import { statePrefix } from "../../../src/storage/base/keys.ts";
 import { StateRanges } from "../../../src/storage/group/state-ranges.ts";
 import { MemoryTable } from "../../../src/storage/memory-disk.ts";

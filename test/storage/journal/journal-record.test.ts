@@ -66,7 +66,7 @@ test("entry data is valid only for its own group, entry, term and type", () => {
   const data = Uint8Array.of(1, 2, 3);
   const hardState = { term: 2, vote: 0, commit: 1 };
   const entries = [{ index: 7, term: 2, type: "normal" as const, data }];
-  const parts = [{ group: 1, hardState, toldIndex: 1, origin: null, entries }];
+  const parts = [{ group: 1, hardState, notifiedIndex: 1, origin: null, entries }];
   const frame = prepareFrame({ number: 1, saved: 1, base: null, parts }, 1);
   const [[position] = []] = frame.positions(0);
   if (position === undefined) throw new Error("no position");

@@ -20,7 +20,7 @@ const OPTIONS: NodeStoreOptions = {
 };
 const MIB = 1024 * 1024;
 
-async function begun(
+async function opened(
   backend: StorageBackend,
   options: NodeStoreOptions = OPTIONS,
 ): Promise<NodeStore> {
@@ -60,7 +60,7 @@ function withJournal(backend: StorageBackend, replaced: Partial<JournalFiles>): 
 describe("files", () => {
   test("have contiguous frames, and each file records the state of its groups", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     for (let index = 2; index < 100; index += 1) await node.flush([grown(index, index)]);
     await node.close();
     const numbers = [...disk.journal].flatMap(([file, bytes]) =>
@@ -73,7 +73,7 @@ describe("files", () => {
 
   test("start at 1 MiB and grow to 16 MiB, when they are half full", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open(), {});
+    const node = await opened(await disk.open(), {});
     const big = (index: number, mib: number): ReturnType<typeof part> =>
       part({ entries: [{ ...entry(index, 1), data: new Uint8Array(mib * MIB) }] });
     const term = part({ hardState: { term: 1, vote: 7, commit: 1 } });
@@ -85,7 +85,7 @@ describe("files", () => {
 
   test("are removed when all of their entries have been applied; any may be the first one then", async () => {
     const disk = new MemoryDisk();
-    let node = await begun(await disk.open());
+    let node = await opened(await disk.open());
     const firsts = new Set<number>();
     for (let index = 2; index < 150; index += 1) {
       await write(node, [grown(index, index, { applied: Math.max(1, index - 3) })]);
@@ -107,7 +107,7 @@ describe("files", () => {
 
   test("are kept while one group needs them", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.createGroup({ group: 2, replicaId: 8, confState: ALONE });
     await node.flush([{ ...grown(2, 2), group: 2 }]);
     for (let index = 2; index < 100; index += 1) {
@@ -132,7 +132,7 @@ describe("files", () => {
   test("grow to fit a frame that exceeds their normal size", async () => {
     for (const before of [1, 8]) {
       const disk = new MemoryDisk();
-      const node = await begun(await disk.open());
+      const node = await opened(await disk.open());
       // Once a file is half full, the next one already exists, and it is too small.
       for (let index = 2; index < 2 + before; index += 1) await node.flush([grown(index, index)]);
       const next = 2 + before;
@@ -156,7 +156,7 @@ describe("files", () => {
     let isFull = true;
     const create = (file: number, bytes: number): Promise<void> =>
       isFull && file > 1 ? Promise.reject(full) : backend.journal.create(file, bytes);
-    const node = await begun(withJournal(backend, { create }));
+    const node = await opened(withJournal(backend, { create }));
     const firstFile = journalFile(disk, 1).length;
     let last = 1;
     for (
@@ -192,7 +192,7 @@ describe("files", () => {
     const disk = new MemoryDisk();
     const failure = new StorageFailedError({ operation: "removing", cause: undefined });
     const remove = (): Promise<void> => Promise.reject(failure);
-    const node = await begun(withJournal(await disk.open(), { remove }));
+    const node = await opened(withJournal(await disk.open(), { remove }));
     for (let index = 2; index < 60; index += 1) {
       await write(node, [grown(index, index, { applied: index - 1 })]);
     }
@@ -213,7 +213,7 @@ describe("files", () => {
       failures += 1;
       return Promise.reject(failure);
     };
-    const node = await begun(withJournal(backend, { remove }));
+    const node = await opened(withJournal(backend, { remove }));
     for (let index = 2; index < 60; index += 1) {
       await write(node, [grown(index, index, { applied: index - 1 })]);
     }
@@ -228,7 +228,7 @@ describe("files", () => {
   slowTest("in a real directory are created and removed across many restarts", async () => {
     const dataDir = temporaryDirectory();
     const open = async (): Promise<StorageBackend> => LevelBackend.open({ dataDir });
-    let node = await begun(await open(), { ...OPTIONS, journalFileBytes: 4096 });
+    let node = await opened(await open(), { ...OPTIONS, journalFileBytes: 4096 });
     const files = new Set<number>();
     for (let index = 2; index < 400; index += 1) {
       await write(node, [
@@ -256,7 +256,7 @@ function entryOf(node: NodeStore, group: number, index: number): Uint8Array | un
 describe("entries", () => {
   test("of several groups in one frame are read back by the right group", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.createGroup({ group: 2, replicaId: 8, confState: ALONE });
     const hardState = { term: 1, vote: 7, commit: 1 };
     const of = (group: number): ReturnType<typeof part> => {
@@ -284,7 +284,7 @@ describe("entries", () => {
 
   test("that are corrupted while the node is open are detected on read, and the error names their file", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.flush([grown(2, 4)]);
     const bytes = Buffer.from(journalFile(disk, 1).buffer);
     const at = bytes.indexOf("entry 3");
@@ -302,7 +302,7 @@ describe("entries", () => {
     { name: "of an earlier term than those that nobody committed", old: 3, fresh: 2 },
   ])("$name replace entries in an older file, and that file is removed", async ({ old, fresh }) => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     const common = [2, 3, 4, 5, 6, 7, 8].map((index) => entry(index, 1));
     const replaced = [9, 10, 11].map((index) => entry(index, old));
     let hardState = { term: old, vote: 7, commit: 8 };
@@ -338,7 +338,7 @@ describe("entries", () => {
 describe("opening", () => {
   test("rewrites the last frame in place before anything else", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.flush([grown(2, 4)]);
     disk.crash();
     const { file, at, end, bytes } = lastOf(disk);
@@ -362,7 +362,7 @@ describe("opening", () => {
 
   test("fails if rewriting the last frame fails", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.close();
     disk.setFaults({ failWriteRatio: 1 });
     await expect(reopened(disk)).rejects.toBeInstanceOf(StorageFailedError);
@@ -372,7 +372,7 @@ describe("opening", () => {
 
   test("a created group that the journal has no record of is recorded at once", async () => {
     const disk = new MemoryDisk();
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     const crashed = new Promise<void>((resolve) => {
       // After the four crash points of its batch.
       disk.crashAt(disk.pointsPassed + 5, resolve);
@@ -396,7 +396,7 @@ describe("opening", () => {
 test("no flush follows a failed one, which is complete or absent after reopening", async () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const disk = new MemoryDisk({ seed });
-    const node = await begun(await disk.open());
+    const node = await opened(await disk.open());
     await node.flush([grown(2, 4)]);
     disk.setFaults({ failSyncRatio: 1 });
     const failure = await node.flush([grown(5, 7)]).catch((error: unknown) => error);

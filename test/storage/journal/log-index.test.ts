@@ -17,12 +17,12 @@ test.each(some(seeds(20), 1))(
     for (let step = 0; step < 3000; step += 1) {
       const last = log[log.length - 1] ?? { index: 0, term: 0, bytes: 0 };
       const first = log[0] ?? last;
-      const dice = random.below(20);
-      if (dice === 0) {
+      const roll = random.below(20);
+      if (roll === 0) {
         const at = first.index + 1 + random.below(last.index - first.index + 2);
         index.truncateFrom(at);
         log = log.filter((one) => one.index < at);
-      } else if (dice === 1) {
+      } else if (roll === 1) {
         const at = first.index + random.below(last.index - first.index + 1);
         index.trimThrough(at);
         log = log.filter((one) => one.index >= at);

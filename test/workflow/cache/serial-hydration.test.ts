@@ -7,7 +7,7 @@ import { RunSlot } from "../../../src/workflow/leader/run-slot.ts";
 
 test("a run that is replayed before it has settled continues; the others follow it, suspect runs last", async () => {
   const scheduler = new VirtualScheduler();
-  const told: string[] = [];
+  const reported: string[] = [];
   const slotOf = (workflowId: string): RunSlot =>
     new RunSlot({ workflowId, runNumber: 1 } as ActiveRun);
   const [first, second, accused] = [slotOf("first"), slotOf("second"), slotOf("accused")];
@@ -16,26 +16,26 @@ test("a run that is replayed before it has settled continues; the others follow 
   };
   const careful = new CrashLoopRecovery({
     scheduler,
-    hydrating: (run) => told.push(`named ${run?.workflowId ?? "nobody"}`),
-    hydrate: ({ run }) => told.push(`hydrates ${run.workflowId}`),
+    hydrating: (run) => reported.push(`named ${run?.workflowId ?? "nobody"}`),
+    hydrate: ({ run }) => reported.push(`hydrates ${run.workflowId}`),
     isActive: () => true,
-    isAccused: ({ workflowId }) => workflowId === "accused",
-    done: () => told.push("done"),
+    isBlamed: ({ workflowId }) => workflowId === "accused",
+    done: () => reported.push("done"),
   });
   for (const slot of [accused, first, second]) careful.add(slot);
   expect(second.isEmpty).toBe(false);
   await scheduler.run({ untilMs: 0 });
-  expect(told.splice(0)).toEqual(["named first", "hydrates first"]);
+  expect(reported.splice(0)).toEqual(["named first", "hydrates first"]);
   careful.add(first);
   await scheduler.run({ untilMs: 0 });
-  expect(told.splice(0)).toEqual(["hydrates first"]);
+  expect(reported.splice(0)).toEqual(["hydrates first"]);
   settle(first);
   await scheduler.run({ untilMs: 0 });
-  expect(told.splice(0)).toEqual(["named second", "hydrates second"]);
+  expect(reported.splice(0)).toEqual(["named second", "hydrates second"]);
   settle(second);
   await scheduler.run({ untilMs: 0 });
-  expect(told.splice(0)).toEqual(["named accused", "hydrates accused"]);
+  expect(reported.splice(0)).toEqual(["named accused", "hydrates accused"]);
   settle(accused);
   await scheduler.run({ untilMs: 0 });
-  expect(told).toEqual(["named nobody", "done"]);
+  expect(reported).toEqual(["named nobody", "done"]);
 });

@@ -4,19 +4,19 @@
  */
 import { expect, test } from "vitest";
 import { Machine } from "../../../src/machine/machine.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
-import { type Command, encodeCommand } from "../../../src/model/command.ts";
-import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state-reader.ts";
+import { type Command, encodeCommand } from "../../../src/model/commands/command.ts";
+import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state/state-reader.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import { SeededRandom } from "../../../src/util/random.ts";
-import { loadState } from "../../../src/workflow/apply/state-host.ts";
+import { loadState } from "../../../src/workflow/apply/apply-loop.ts";
 import {
   attemptFailed,
   attemptStarted,
   checkpoint,
   complete,
-  parked,
   signal,
   start,
+  suspended,
   timerSet,
 } from "../../machine/support/commands.ts";
 import { shownRuns } from "../../machine/support/shown.ts";
@@ -48,18 +48,18 @@ test.each([1, 2, 3])("restores the state in seven scans (SEED=%d)", async (seed)
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
   for (let run = 1; run <= 60; run += 1) {
-    const given = { workflowId: `w-${run}`, run };
+    const options = { workflowId: `w-${run}`, run };
     const events = random.below(run);
-    const commands: Command[] = [start({ ...given, workflowName: `name-${run % 3}` })];
+    const commands: Command[] = [start({ ...options, workflowName: `name-${run % 3}` })];
     const parkedAt = random.below(3) === 0 ? random.below(events + 1) : -1;
     for (let at = 0; at <= events; at += 1) {
-      if (at > 0) commands.push(checkpoint(`step:s#${at}`, { ...given, value: at }));
-      if (at === parkedAt) commands.push(parked(at, given));
+      if (at > 0) commands.push(checkpoint(`step:s#${at}`, { ...options, value: at }));
+      if (at === parkedAt) commands.push(suspended(at, options));
     }
-    if (random.below(2) === 0) commands.push(timerSet("sleep#0", random.below(1000), given));
-    if (random.below(4) === 0) commands.push(attemptFailed("step:a#0", 1, given));
-    if (random.below(4) === 0) commands.push(attemptStarted("step:b#0", 1, given));
-    if (random.below(5) === 0) commands.push(complete(given));
+    if (random.below(2) === 0) commands.push(timerSet("sleep#0", random.below(1000), options));
+    if (random.below(4) === 0) commands.push(attemptFailed("step:a#0", 1, options));
+    if (random.below(4) === 0) commands.push(attemptStarted("step:b#0", 1, options));
+    if (random.below(5) === 0) commands.push(complete(options));
     apply(machine, state, commands);
   }
   const loaded = new Machine({ group: 1, state });
@@ -75,7 +75,7 @@ test("a sleeping run costs three reads, however long its history", async () => {
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
   const steps = Array.from({ length: 500 }, (_, at) => checkpoint(`step:s#${at}`));
-  apply(machine, state, [start(), ...steps, timerSet("sleep#0", 1000), parked(500)]);
+  apply(machine, state, [start(), ...steps, timerSet("sleep#0", 1000), suspended(500)]);
   const loaded = new Machine({ group: 1, state });
   state.gets = 0;
   await loadState(loaded, state);

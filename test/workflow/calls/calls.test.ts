@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { listRequest } from "../../../src/api/list-request.ts";
 import { startChoices, startRequest } from "../../../src/api/start-request.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
-import { type Command, decodeCommand } from "../../../src/model/command.ts";
+import { type Command, decodeCommand } from "../../../src/model/commands/command.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import type { Forwarded, LeaderLink } from "../../../src/workflow/calls/leader-link.ts";
 import { Harness } from "../harness.ts";
 
@@ -222,10 +222,10 @@ describe("start calls", () => {
       const answers: Forwarded[] = [{ type: "unknown" }];
       if (next === "overloaded") answers.push(overloaded, overloaded);
       if (next === "tooNew") answers.push({ type: "tooNew", knownLevel: 1 });
-      const asked: Uint8Array[] = [];
+      const requested: Uint8Array[] = [];
       const link: LeaderLink = {
         forward: (_leader, command) => {
-          asked.push(command);
+          requested.push(command);
           const answered = answers.shift();
           return answered === undefined ? new Promise(() => {}) : Promise.resolve(answered);
         },
@@ -234,7 +234,7 @@ describe("start calls", () => {
       node.log.ledBy(2);
       expect(await node.wait(call(node, { timeoutMs: 500 }))).toBe("ERR_OUTCOME_UNKNOWN");
       expect(answers).toEqual([]);
-      const requests = asked.map((encoded) => {
+      const requests = requested.map((encoded) => {
         const command = decodeCommand(encoded, { group: 1, index: 1 });
         return "requestId" in command ? Buffer.from(command.requestId).toString("hex") : "none";
       });
@@ -245,11 +245,11 @@ describe("start calls", () => {
   test.each(["this node knows", "the leader says"])(
     "omit optional fields that some member does not support: %s",
     async (who) => {
-      const asked: (Command | undefined)[] = [];
+      const requested: (Command | undefined)[] = [];
       const link: LeaderLink = {
         forward: (_leader, command) => {
-          asked.push(decodeCommand(command, { group: 1, index: 1 }));
-          const isRefused = who === "the leader says" && asked.length === 1;
+          requested.push(decodeCommand(command, { group: 1, index: 1 }));
+          const isRefused = who === "the leader says" && requested.length === 1;
           return Promise.resolve(
             isRefused
               ? { type: "tooNew", knownLevel: 1 }
@@ -263,7 +263,9 @@ describe("start calls", () => {
       const run = node.get(answer, "w");
       const sent = node.wait(run.signal("paid", 1, { signalId: "payment-1" }));
       await expect(sent).rejects.toMatchObject({ code: "ERR_OVERLOADED" });
-      const kept = asked.map((command) => command?.type === "Signal" && command.keepId === true);
+      const kept = requested.map(
+        (command) => command?.type === "Signal" && command.keepId === true,
+      );
       expect(kept).toEqual(who === "this node knows" ? [false] : [true, false]);
     },
   );
@@ -278,12 +280,12 @@ describe("start calls", () => {
   test.each(["another node", "this node"])(
     "that a former leader does not answer are forwarded to the next one: %s",
     async (next) => {
-      const asked: number[] = [];
-      const given: AbortSignal[] = [];
+      const requested: number[] = [];
+      const input: AbortSignal[] = [];
       const link: LeaderLink = {
         forward: (leader, _command, abortSignal) => {
-          asked.push(leader);
-          given.push(abortSignal);
+          requested.push(leader);
+          input.push(abortSignal);
           if (leader === 2) return new Promise(() => {});
           return Promise.resolve({ type: "overloaded", limitBytes: 1, inFlightBytes: 1 });
         },
@@ -296,7 +298,7 @@ describe("start calls", () => {
       node.log.ledBy(0);
       node.log.ledBy(2);
       await node.advance(100);
-      expect(asked).toEqual([2]);
+      expect(requested).toEqual([2]);
       if (next === "this node") {
         node.log.commitsAtOnce = true;
         node.log.lead();
@@ -305,18 +307,18 @@ describe("start calls", () => {
         node.log.ledBy(3);
         // The attempt at the first leader may have been applied.
         expect(await node.wait(calling)).toBe("ERR_OUTCOME_UNKNOWN");
-        expect(asked.slice(0, 2)).toEqual([2, 3]);
+        expect(requested.slice(0, 2)).toEqual([2, 3]);
       }
-      expect(given.filter(({ aborted }) => !aborted)).toHaveLength(asked.length - 1);
-      expect(given[0]?.aborted).toBe(true);
+      expect(input.filter(({ aborted }) => !aborted)).toHaveLength(requested.length - 1);
+      expect(input[0]?.aborted).toBe(true);
     },
   );
 
   test("whose result was deleted before this node caught up have an unknown outcome", async () => {
-    let asked = 0;
+    let requested = 0;
     const link: LeaderLink = {
       forward: () => {
-        asked += 1;
+        requested += 1;
         return Promise.resolve({ type: "applied", index: node.group.appliedIndex });
       },
     };
@@ -325,7 +327,7 @@ describe("start calls", () => {
     const from = node.scheduler.now();
     expect(await node.wait(call(node))).toBe("ERR_OUTCOME_UNKNOWN");
     expect(node.scheduler.now() - from).toBeLessThan(1000);
-    expect(asked).toBe(1);
+    expect(requested).toBe(1);
   });
 
   test("that the leader refuses at the first attempt are refused", async () => {

@@ -3,7 +3,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { runPosition, statusKey, statusRange } from "../../../src/model/state-keys.ts";
+import { runPosition, statusKey, statusRange } from "../../../src/model/state/state-keys.ts";
 import { runningRows } from "../../../src/workflow/calls/run-reader.ts";
 
 const started = fc.record({
@@ -22,12 +22,12 @@ test("the newest running runs of a time span match those on disk (SEED=98)", () 
     fc.array(started, { maxLength: 30 }),
     fc.record({ startedFrom: time, startedBefore: time, below: fc.option(started) }),
     fc.integer({ min: 1, max: 9 }),
-    (given, { below, ...times }, limit) => {
+    (input, { below, ...times }, limit) => {
       const span = { ...times, below: below === null ? null : runPosition(below) };
       const range = statusRange("running", span);
-      const runs = given.toSorted((one, other) => one.startedAt - other.startedAt);
+      const runs = input.toSorted((one, other) => one.startedAt - other.startedAt);
       const keys = runs.map((run) => statusKey(run, { status: "running", ...run }));
-      const wanted = keys
+      const expected = keys
         .filter((key) => compare(key, range.gte) >= 0 && compare(key, range.lt) < 0)
         .toSorted((one, other) => compare(other, one))
         .slice(0, limit);
@@ -36,7 +36,7 @@ test("the newest running runs of a time span match those on disk (SEED=98)", () 
         activeRuns: () => runs as readonly unknown[] as readonly ActiveRun[],
       };
       const scan = { status: "running", span, range, limit, positionOf: () => "" } as const;
-      expect(runningRows(machine, scan)?.map(({ key }) => key)).toEqual(wanted);
+      expect(runningRows(machine, scan)?.map(({ key }) => key)).toEqual(expected);
       expect(runningRows({ ...machine, activeRunCount: 1e6 }, scan)).toBeNull();
     },
   );

@@ -5,8 +5,8 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
-import { decodeBatch } from "../../../src/model/batch.ts";
-import { decodeCommand } from "../../../src/model/command.ts";
+import { decodeCommand } from "../../../src/model/commands/command.ts";
+import { decodeBatch } from "../../../src/model/wire/batch.ts";
 import { cases } from "../../support/suite.ts";
 import { Harness } from "../harness.ts";
 
@@ -157,7 +157,7 @@ describe("delivery", () => {
       { minLength: 1, maxLength: 3 },
     );
     await fc.assert(
-      fc.asyncProperty(program, fc.infiniteStream(fc.nat({ max: 3 })), async (stages, dice) => {
+      fc.asyncProperty(program, fc.infiniteStream(fc.nat({ max: 3 })), async (stages, roll) => {
         const traces: string[][] = [];
         const workflow = defineWorkflow({ name: "random", version: 1 }, async (ctx) => {
           const trace: string[] = [];
@@ -197,7 +197,7 @@ describe("delivery", () => {
         for (let round = 0; round < 200; round += 1) {
           await node.advance(1);
           // Some proposals commit now, in a different order; the rest later.
-          const keep = dice.next().value ?? 0;
+          const keep = roll.next().value ?? 0;
           if (keep === 3) node.log.proposed.reverse();
           node.log.commit((_proposal, at) => !isStarted || keep === 0 || at % 2 === keep % 2);
           if (node.events.includes("completed w")) break;

@@ -45,11 +45,11 @@ describe("keys created in ended scopes", () => {
       !ended.some((scope) => path.startsWith(scope.path));
     for (let at = 0; at < 300; at += 1) {
       const scope = living[random.below(living.length)] as Scope;
-      const dice = random.below(10);
-      if (dice < 4) made.add(step(scope, "ab"[random.below(2)]));
-      else if (dice < 6 && living.length < 12) living.push(open(scope, "st"[random.below(2)]));
-      else if (dice === 6) living.push(scope.openNumbered(countedAs("signal", "x"), signals++));
-      else if (dice === 7 && leaks && ended.length > 0) {
+      const roll = random.below(10);
+      if (roll < 4) made.add(step(scope, "ab"[random.below(2)]));
+      else if (roll < 6 && living.length < 12) living.push(open(scope, "st"[random.below(2)]));
+      else if (roll === 6) living.push(scope.openNumbered(countedAs("signal", "x"), signals++));
+      else if (roll === 7 && leaks && ended.length > 0) {
         made.add(step(ended[random.below(ended.length)] as Scope, "a"));
       } else if (scope !== root) {
         scope.end();

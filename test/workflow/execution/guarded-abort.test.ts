@@ -25,8 +25,8 @@ test.each<{ name: string; signal: () => AbortSignal | undefined }>([
   const warnings: Error[] = [];
   const listener = (warning: Error): number => warnings.push(warning);
   process.on("warning", listener);
-  const given = signal();
-  for (let at = 0; at < 50; at += 1) given?.addEventListener("abort", () => {});
+  const input = signal();
+  for (let at = 0; at < 50; at += 1) input?.addEventListener("abort", () => {});
   // Node emits a warning in the next tick.
   await setImmediate();
   process.off("warning", listener);

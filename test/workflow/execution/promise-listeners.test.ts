@@ -2,8 +2,8 @@
 // promises compared with plain ones.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
-import { encodeCommand } from "../../../src/model/command.ts";
+import { encodeCommand } from "../../../src/model/commands/command.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import {
   hasListener,
   trackListeners,

@@ -7,8 +7,8 @@ import {
   NonDurableAwaitError,
   WorkflowFailedError,
 } from "../../../src/errors/index.ts";
-import { encodeBatch } from "../../../src/model/batch.ts";
-import { encodeCommand } from "../../../src/model/command.ts";
+import { encodeCommand } from "../../../src/model/commands/command.ts";
+import { encodeBatch } from "../../../src/model/wire/batch.ts";
 import type { EngineSettings } from "../../../src/workflow/engine.ts";
 import { firstDifference } from "../../../src/workflow/execution/verification.ts";
 import { commandsOf, Harness, type LogLine, recordingLogger } from "../harness.ts";
@@ -38,10 +38,10 @@ async function onTwoNodes(
 
 describe("recomputed values", () => {
   test("an assignment that differs on a follower is reported with the path of the first difference", async () => {
-    let lives = 0;
+    let boots = 0;
     const { leader, follower } = await onTwoNodes(async (ctx) => {
-      lives += 1;
-      const state = await ctx.replicatedVar("state", { items: [{ price: 1 }, { price: lives }] });
+      boots += 1;
+      const state = await ctx.replicatedVar("state", { items: [{ price: 1 }, { price: boots }] });
       await state.set({ items: [{ price: 1 }] });
       return state.value.items.length;
     });
@@ -60,15 +60,15 @@ describe("recomputed values", () => {
 
   test("the run's result or failure is compared", async () => {
     for (const fails of [false, true]) {
-      let lives = 0;
+      let boots = 0;
       const { follower } = await onTwoNodes(async (ctx) => {
-        lives += 1;
+        boots += 1;
         await ctx.step("s", () => 1);
-        if (fails) throw new Error(`life ${lives}`);
-        return { life: new Map([["n", lives]]) };
+        if (fails) throw new Error(`boot ${boots}`);
+        return { boot: new Map([["n", boots]]) };
       });
       const difference = fails ? "another error" : "a number here, a number in the log";
-      const path = fails ? ".message" : ".life.values()[0]";
+      const path = fails ? ".message" : ".boot.values()[0]";
       expect(follower.mismatches).toEqual([{ key: "result", path, difference }]);
     }
   });
@@ -105,10 +105,10 @@ describe("recomputed values", () => {
   });
 
   test("equal values with different encodings are not a mismatch", async () => {
-    let lives = 0;
+    let boots = 0;
     const { follower } = await onTwoNodes(async (ctx) => {
-      lives += 1;
-      const one = lives === 1;
+      boots += 1;
+      const one = boots === 1;
       const state = await ctx.replicatedVar<object>("state", one ? { a: 1, b: 2 } : { b: 2, a: 1 });
       return state.value;
     });
@@ -120,10 +120,10 @@ describe("recomputed values", () => {
       ["off", 0, 0],
       ["sampled", 1, 20],
     ] as const) {
-      let lives = 0;
+      let boots = 0;
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        lives += 1;
-        await ctx.replicatedVar("v", lives);
+        boots += 1;
+        await ctx.replicatedVar("v", boots);
       });
       const settings = { verifyDeterminism };
       const leader = await Harness.open({ workflows: [workflow], settings, idSeed: 1 });
@@ -210,10 +210,10 @@ describe("firstDifference", () => {
 
 describe("reports", () => {
   test("of divergence and of non-durable awaits name the line of the last context call", async () => {
-    let lives = 0;
+    let boots = 0;
     const { follower } = await onTwoNodes(async (ctx) => {
-      lives += 1;
-      await ctx.step(lives === 1 ? "heads" : "tails", () => 1);
+      boots += 1;
+      await ctx.step(boots === 1 ? "heads" : "tails", () => 1);
     });
     const [divergence] = follower.blocked;
     expect(divergence).toBeInstanceOf(NonDeterminismError);

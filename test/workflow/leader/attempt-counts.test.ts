@@ -120,7 +120,7 @@ test("a retry delay that ends during downtime costs no attempt, however the proc
   let node = await Harness.open({ workflows: [workflow] });
   await node.start(workflow, undefined, { workflowId: "o" });
   await node.advance(100);
-  for (let lives = 0; lives < 2; lives += 1) {
+  for (let boots = 0; boots < 2; boots += 1) {
     node = await again(node, workflow, HOUR);
     await node.advance(100);
   }

@@ -11,11 +11,11 @@ test("a start that waits for a run to end retries with backoff, and leaves no ti
     task.proposalSettled({ type: "committed", result: { type: "ignored", reason: "notReached" } });
   };
   const slot = { run: { workflowId: "parent", runId: "1" } };
-  const given = { slot, operation: { key: "start:0" }, term: 1, host: { scheduler, propose } };
+  const options = { slot, operation: { key: "start:0" }, term: 1, owner: { scheduler, propose } };
   const call = { type: "Start" };
   const work = { prepare: () => Promise.resolve(call), child: undefined };
   const task = new SendTask(
-    given as unknown as TaskOptions,
+    options as unknown as TaskOptions,
     work as unknown as ConstructorParameters<typeof SendTask>[1],
   );
   task.start();

@@ -35,9 +35,9 @@ test("the order holds after another process takes over: the tenth fires after th
 });
 
 test("runs whose start delays end together start in order", async () => {
-  const begun: string[] = [];
+  const started: string[] = [];
   const late = defineWorkflow({ name: "late", version: 1 }, async (ctx) =>
-    ctx.step("begin", () => begun.push(ctx.workflowId)),
+    ctx.step("begin", () => started.push(ctx.workflowId)),
   );
   const node = await Harness.open({ workflows: [late], manual: true });
   const ids = inOrder.map((at) => `late-${at}`);
@@ -48,7 +48,7 @@ test("runs whose start delays end together start in order", async () => {
   node.log.commitsAtOnce = true;
   const runs = await Promise.all(starts);
   await node.wait(Promise.all(runs.map((run) => run.waitForCompletion())));
-  expect(begun).toEqual(ids);
+  expect(started).toEqual(ids);
 });
 
 test("a timer that is taken and added again keeps its position", () => {

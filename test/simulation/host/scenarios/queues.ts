@@ -8,7 +8,7 @@ export async function ratesOutliveNodes(): Promise<void> {
   const letter = defineWorkflow({ name: "letter", version: 1, queue }, async () => "sent");
   const runtime = await TestRuntime.open({ workflows: [letter] });
   await runtime.runWorkflow(letter);
-  // By then the state is saved, and the next life does not apply the start again.
+  // By then the state is saved, and the next boot does not apply the start again.
   await runtime.sleep("10s");
   await runtime.restart();
   const second = await runtime.startWorkflow(letter);

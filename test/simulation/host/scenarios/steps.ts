@@ -6,7 +6,7 @@ import {
   decodeStepAssignments,
   encodeStepAssignments,
   type StepAssignments,
-} from "../../../../src/model/step-messages.ts";
+} from "../../../../src/model/commands/step-messages.ts";
 import { type Done, StepsWorld } from "../../../cluster/steps-world.ts";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
@@ -124,11 +124,11 @@ export function lateStepsDoNotBegin(): Promise<void> {
     }
     const [witness = ""] = far;
     await cluster.wait(cluster.node(witness).getRun(steps.many, "w").waitForCompletion());
-    const begun = steps.calls.length;
+    const started = steps.calls.length;
     cluster.network.resume(late);
     await cluster.until(() => cluster.core(late).group.assignedAttempts > 0);
     await cluster.advance(100);
-    if (steps.calls.length > begun) throw new Error("a step began that was long committed");
+    if (steps.calls.length > started) throw new Error("a step began that was long committed");
     cluster.network.healAll();
   });
 }
@@ -137,13 +137,13 @@ export function lateStepsDoNotBegin(): Promise<void> {
 export function failedAttemptsDoNotBegin(): Promise<void> {
   return inWorld(["n1", "n2", "n3"], async (steps) => {
     const { cluster, others } = steps;
-    const given = new Map<string, StepAssignments>();
+    const input = new Map<string, StepAssignments>();
     for (const nodeId of others) {
-      const door = cluster.core(nodeId).group.steps;
-      const assigned = door.assigned.bind(door);
-      door.assigned = (payload) => {
+      const steps = cluster.core(nodeId).group.steps;
+      const assigned = steps.assigned.bind(steps);
+      steps.assigned = (payload) => {
         const assignments = decodeStepAssignments(payload);
-        if (assignments.steps.length > 0) given.set(nodeId, assignments);
+        if (assignments.steps.length > 0) input.set(nodeId, assignments);
         return assigned(payload);
       };
     }
@@ -157,11 +157,11 @@ export function failedAttemptsDoNotBegin(): Promise<void> {
     });
     await cluster.until(() => steps.calls.length === 1);
     await cluster.advance(100);
-    const [[nodeId, assignments] = ["", null]] = given;
+    const [[nodeId, assignments] = ["", null]] = input;
     const other = others.find((one) => one !== nodeId) ?? "";
     if (assignments === null) throw new Error("no step was given to anybody");
-    const ask = async (asked: StepAssignments): Promise<Uint8Array> => {
-      const payload = encodeStepAssignments(asked);
+    const ask = async (requested: StepAssignments): Promise<Uint8Array> => {
+      const payload = encodeStepAssignments(requested);
       return decodeAssignmentsAnswer(await cluster.core(other).group.steps.assigned(payload)).quote;
     };
     const quote = await ask({ ...assignments, steps: [] });

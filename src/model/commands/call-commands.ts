@@ -1,0 +1,462 @@
+/** External calls and their encodings: commands whose outcome a caller waits for. Each has a request id for deduplication. */
+
+import { raftwork } from "../../gen/raftwork.js";
+import { type Attribute, attributeFromWire, attributeToWire } from "../state/attribute.ts";
+import { type MessageCodec, messageCodec, optional } from "../wire/message-codec.ts";
+import {
+  bytes,
+  choice,
+  flag,
+  id,
+  name,
+  someBytes,
+  someUint64,
+  text,
+  uint32,
+  uint64,
+} from "../wire/wire.ts";
+import type { CallCommand, CallRef, Outcome, RunRef, Terminate } from "./command.ts";
+import { IF_CLOSED, IF_RUNNING } from "./command-choices.ts";
+import {
+  commandForm,
+  type FormsOf,
+  keyFromWire,
+  outcomeFromWire,
+  outcomeToWire,
+  refFromWire,
+  tableForm,
+} from "./command-form.ts";
+import { decodeFailureHandler } from "./failure-handler.ts";
+import { type QueueEntry, queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
+import type { SeqRange } from "./run-commands.ts";
+
+/** What happens when the workflow id has a run that has not ended. */
+export type IfRunning = "useExisting" | "fail" | "terminateExisting";
+
+/** What happens when the last run of the workflow id has ended. */
+export type IfClosed = "useExisting" | "startNew" | "startNewIfFailed" | "fail";
+
+/** Starts a run, or returns an existing one. Durations are in ms. An unset field is absent, never 0 or empty. */
+export interface RunStart extends RunRef {
+  readonly type: "RunStart";
+  readonly requestId: Uint8Array;
+  readonly workflowName: string;
+  readonly workflowVersion: number;
+  readonly input: Uint8Array;
+  readonly ifRunning: IfRunning;
+  readonly ifClosed: IfClosed;
+  /** The run times out after this long, counted from the end of its start delay. */
+  readonly runTimeoutMs?: number | undefined;
+  /** The function is called after this long, by the TimerFired of START_KEY. */
+  readonly startDelayMs?: number | undefined;
+  /** Encoded as a payload. */
+  readonly attributes?: Uint8Array | undefined;
+  /** Encoded as a payload. */
+  readonly memo?: Uint8Array | undefined;
+  /** Retention after the run's end; absent to use the leader's options. */
+  readonly retentionMs?: number | undefined;
+  /**
+   * History limits; from half of either, continue-as-new is suggested to the run. They come from the options of the node where the start
+   * was called, so that the run sees the same values on every node and after restarts. Absent for no limit.
+   */
+  readonly historyEventsMax?: number | undefined;
+  readonly historyBytesMax?: number | undefined;
+  /** The rules for finding the run and replaying its history; see replay-rules.ts. @defaultValue 0 */
+  readonly rules?: number | undefined;
+  /** The run that waits for the end of this one. */
+  readonly parent?: ParentRef | undefined;
+  /** A signal that is delivered before any other. */
+  readonly signal?: FirstSignal | undefined;
+  /** Initial search attributes. @defaultValue none */
+  readonly searchable?: readonly Attribute[] | undefined;
+  /** Time for which a schedule has started the run, in ms since 1970. */
+  readonly scheduledTime?: number | undefined;
+  /** The source of a fork's first events. */
+  readonly forkedFrom?: ForkOrigin | undefined;
+  /** The queue entry. The function is called when an Admit admits the run. */
+  readonly place?: QueueEntry | undefined;
+  /** Queue entry of the run that this one continues or was forked from, for a later queued fork. The run does not wait for it. */
+  readonly formerPlace?: QueueEntry | undefined;
+  /** The run starts this long after the last start that found it waiting… */
+  readonly debounceMs?: number | undefined;
+  /** …and at most this long after the first one. */
+  readonly debounceMaxMs?: number | undefined;
+  /** Targets a waiting run of the same workflow that was started with this key, instead of the run of the workflow id. */
+  readonly debounceKey?: string | undefined;
+  /** Trace context of the start's span: the headers of an OpenTelemetry propagator, as JSON. Needs TRACE_LEVEL. */
+  readonly trace?: string | undefined;
+  /** Encoded by `encodeMetadata`. Needs level 4. */
+  readonly metadata?: Uint8Array | undefined;
+  /** Encoded by `encodeFailureHandler`. Needs level 4. */
+  readonly onFailure?: Uint8Array | undefined;
+}
+
+/** The run that another one was forked from. */
+export interface ForkOrigin extends RunRef {
+  readonly runNumber: number;
+  /** Seq of the last copied event; 0 if the run starts over. */
+  readonly copiedThrough: number;
+  /** The runs whose random seeds the function used when the copied events were created, ordered by `before`. */
+  readonly dice: readonly EarlierSeed[];
+  /** Runs that the copied events started keep their generated workflow ids. @defaultValue false, in forks of level 2 */
+  readonly keepsIds?: boolean | undefined;
+  /** Needs FORK_INHERITANCE_LEVEL. @defaultValue nothing, and the fork keeps no outcomes but the ends of open children */
+  readonly inherited?: ForkInheritance | undefined;
+}
+
+/** What a fork takes over from the runs before it, apart from events. */
+export interface ForkInheritance {
+  /** A step's idempotency key comes from the run id of the last entry with its key or the path of a scope around it; otherwise the fork's. */
+  readonly keyOwners: readonly { readonly path: string; readonly runId: Uint8Array }[];
+  /** Keys of steps with an attempt whose outcome is unknown. */
+  readonly interrupted: readonly string[];
+  /** The same is assumed of steps that the function calls before it consumes this event, unless the fork has renewed their keys. */
+  readonly startedBefore: number;
+  /** Numbers of the runs of its workflow id whose links settle its promises. */
+  readonly linkedRuns: readonly number[];
+  /** Keys of the promises whose links were used in those runs. */
+  readonly spentLinks: readonly string[];
+  /** Whether it forks its failed and terminated children. */
+  readonly resumesChildren: boolean;
+  /** Whether it starts only if its source has no other fork with its workflow id. */
+  readonly isFirst: boolean;
+  /** Key of the last kept effect before the failure; empty for none. Until the function gets there, markers keep their answers. */
+  readonly retracesUntil: string;
+  /** Keys of the markers that were true. */
+  readonly patched: readonly string[];
+  /** Paths of the sagas whose compensations it keeps while it finishes a clean-up. They do not complete. */
+  readonly undone: readonly string[];
+}
+
+/** Until the function consumes the event `before`, it uses the random seed of this run. */
+export interface EarlierSeed {
+  readonly before: number;
+  readonly runId: Uint8Array;
+}
+
+/** Starts a run with events copied from the run that `start` names. Workflow id and request id are those of the start. */
+export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
+  readonly type: "RunFork";
+  readonly start: RunStart & { readonly forkedFrom: ForkOrigin };
+  /** Later events that the fork also receives: messages, ends of children that were open, and with `inherited` other outcomes. */
+  readonly kept: readonly SeqRange[];
+  /** The run waits in this queue after the copied events, until an Admit. @defaultValue it resumes at once */
+  readonly place?: QueueEntry | undefined;
+  /** Keys of children that the copied events started and whose end is not kept. Each is pending until a ChildAdopt. @defaultValue none */
+  readonly openChildren?: readonly string[] | undefined;
+}
+
+/** An operation of a run that waits for the end of another one. */
+export interface ParentRef extends RunRef {
+  readonly runNumber: number;
+  readonly key: string;
+}
+
+/** A signal that is sent with a start. */
+export interface FirstSignal {
+  /** Null if the signal has no id of its own. */
+  readonly requestId: Uint8Array | null;
+  readonly name: string;
+  readonly payload: Uint8Array;
+}
+
+/** A call that delivers a named message to a run. It carries the history limits, which apply could not know otherwise. */
+export interface MessageCall extends CallRef {
+  readonly name: string;
+  readonly payload: Uint8Array;
+  /** 0: no limit. */
+  readonly historyEventsMax: number;
+  /** 0: no limit. */
+  readonly historyBytesMax: number;
+  /**
+   * The request id is derived from an id chosen by the sender. It is retained as long as the run that accepted the message, and a
+   * rejection is not final. @defaultValue false
+   */
+  readonly keepId?: boolean | undefined;
+}
+
+/** Sends a signal to a run. */
+export interface Signal extends MessageCall {
+  readonly type: "Signal";
+}
+
+/** Sends an update to a run, which returns a result. */
+export interface Update extends MessageCall {
+  readonly type: "Update";
+  /** Accepted before the run's function was called, so it is validated when its turn comes. @defaultValue false */
+  readonly isUnvalidated?: boolean | undefined;
+}
+
+/** A call with a reason. */
+export interface ReasonedCall extends CallRef {
+  /** Human-readable; "" if none was given. */
+  readonly reason: string;
+}
+
+/** Requests cancellation of a run. */
+export interface Cancel extends ReasonedCall {
+  readonly type: "Cancel";
+}
+
+/** Ends a run immediately, at a caller's request. */
+export interface TerminateCall extends ReasonedCall {
+  readonly type: "Terminate";
+}
+
+/** Pauses a run: it consumes no later events until a Resume. */
+export interface Pause extends ReasonedCall {
+  readonly type: "Pause";
+  /** Key of the step that has exhausted its attempts. @defaultValue none: a caller paused the run */
+  readonly stepKey?: string | undefined;
+}
+
+/** Resumes a run. Steps in a retry delay are retried immediately. */
+export interface Resume extends ReasonedCall {
+  readonly type: "Resume";
+  /** Only retries steps: those of a run that is not paused, or that a step has paused. @defaultValue false */
+  readonly onlySteps?: boolean | undefined;
+}
+
+/** Settles a promise of a run. The first settlement wins. */
+export interface PromiseSettled extends CallRef {
+  readonly type: "PromiseSettled";
+  /** A promise belongs to a single run. */
+  readonly follow?: undefined;
+  readonly workflowName?: undefined;
+  readonly key: string;
+  readonly outcome: Outcome;
+}
+
+/** The table entries of a call's target and request id. */
+const CALL_FIELDS = {
+  workflowId: name,
+  runNumber: someUint64,
+  requestId: id,
+  follow: optional(flag),
+  workflowName: optional(text),
+};
+
+const MESSAGE_FIELDS = {
+  ...CALL_FIELDS,
+  name,
+  payload: bytes,
+  historyEventsMax: uint64,
+  historyBytesMax: uint64,
+  keepId: optional(flag),
+};
+
+const REASONED_FIELDS = { ...CALL_FIELDS, reason: text };
+
+const TERMINATE_CALL: MessageCodec<ReasonedCall> = messageCodec(
+  "Terminate",
+  raftwork.Terminate,
+  REASONED_FIELDS,
+);
+
+/** Encodings of the external calls, by type. */
+export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
+  RunStart: commandForm(1, "runStart", {
+    message: raftwork.RunStart,
+    toWire: startToWire,
+    fromWire: startFromWire,
+  }),
+  Signal: tableForm(9, "Signal", MESSAGE_FIELDS),
+  PromiseSettled: commandForm(10, "promiseSettled", {
+    message: raftwork.PromiseSettled,
+    toWire: ({ outcome, ...rest }: PromiseSettled) => ({ ...rest, ...outcomeToWire(outcome) }),
+    fromWire: (wire): PromiseSettled => ({
+      type: "PromiseSettled",
+      workflowId: name(wire.workflowId, "PromiseSettled.workflowId"),
+      runNumber: someUint64(wire.runNumber, "PromiseSettled.runNumber"),
+      requestId: id(wire.requestId, "PromiseSettled.requestId"),
+      key: keyFromWire(wire.key, "PromiseSettled.key"),
+      outcome: outcomeFromWire(wire, "PromiseSettled"),
+    }),
+  }),
+  Update: tableForm(11, "Update", { ...MESSAGE_FIELDS, isUnvalidated: MESSAGE_FIELDS.keepId }),
+  Cancel: tableForm(15, "Cancel", REASONED_FIELDS),
+  Terminate: commandForm(16, "terminate", {
+    message: raftwork.Terminate,
+    toWire: terminateToWire,
+    fromWire: terminateFromWire,
+  }),
+  Pause: tableForm(17, "Pause", { ...REASONED_FIELDS, stepKey: optional(text) }),
+  Resume: tableForm(18, "Resume", { ...REASONED_FIELDS, onlySteps: optional(flag) }),
+};
+
+/** Encodes a start. */
+export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
+  const { workflowId, runId, requestId, workflowName, workflowVersion, input } = command;
+  return {
+    workflowId,
+    runId,
+    requestId,
+    workflowName,
+    workflowVersion,
+    input,
+    ifRunning: IF_RUNNING.indexOf(command.ifRunning),
+    ifClosed: IF_CLOSED.indexOf(command.ifClosed),
+    // A duration of 0 is the same as none.
+    runTimeoutMs: command.runTimeoutMs || null,
+    startDelayMs: command.startDelayMs || null,
+    attributes: command.attributes ?? null,
+    memo: command.memo ?? null,
+    retentionMs: command.retentionMs || null,
+    historyEventsMax: command.historyEventsMax || null,
+    historyBytesMax: command.historyBytesMax || null,
+    rules: command.rules || null,
+    parent: command.parent ?? null,
+    signal: command.signal ?? null,
+    searchable: command.searchable?.map(attributeToWire) ?? null,
+    scheduledTime: command.scheduledTime ?? null,
+    forkedFrom: command.forkedFrom ? originToWire(command.forkedFrom) : null,
+    place: command.place === undefined ? null : queueEntryToWire(command.place),
+    formerPlace: command.formerPlace === undefined ? null : queueEntryToWire(command.formerPlace),
+    debounceMs: command.debounceMs || null,
+    debounceMaxMs: command.debounceMaxMs || null,
+    debounceKey: command.debounceKey ?? null,
+    trace: command.trace ?? null,
+    metadata: command.metadata ?? null,
+    onFailure: command.onFailure ?? null,
+  };
+}
+
+/** Decodes a start. @throws {MalformedBytesError} if a field is invalid. */
+export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
+  const start: RunStart = {
+    type: "RunStart",
+    // Only RunStart and calls introduce ids, which become parts of keys. Other commands are matched against existing ids.
+    workflowId: name(wire.workflowId, "RunStart.workflowId"),
+    runId: id(wire.runId, "RunStart.runId"),
+    requestId: id(wire.requestId, "RunStart.requestId"),
+    workflowName: name(wire.workflowName, "RunStart.workflowName"),
+    workflowVersion: uint32(wire.workflowVersion, "RunStart.workflowVersion"),
+    input: bytes(wire.input, "RunStart.input"),
+    ifRunning: choice(IF_RUNNING, wire.ifRunning, "RunStart.ifRunning"),
+    ifClosed: choice(IF_CLOSED, wire.ifClosed, "RunStart.ifClosed"),
+  };
+  const runTimeoutMs = someUint64(wire.runTimeoutMs, "RunStart.runTimeoutMs");
+  const startDelayMs = someUint64(wire.startDelayMs, "RunStart.startDelayMs");
+  const attributes = someBytes(wire.attributes, "RunStart.attributes");
+  const memo = someBytes(wire.memo, "RunStart.memo");
+  const metadata = someBytes(wire.metadata, "RunStart.metadata");
+  const retentionMs = someUint64(wire.retentionMs, "RunStart.retentionMs");
+  const historyEventsMax = someUint64(wire.historyEventsMax, "RunStart.historyEventsMax");
+  const historyBytesMax = someUint64(wire.historyBytesMax, "RunStart.historyBytesMax");
+  const rules = uint32(wire.rules, "RunStart.rules");
+  const debounceMs = someUint64(wire.debounceMs, "RunStart.debounceMs");
+  const debounceMaxMs = someUint64(wire.debounceMaxMs, "RunStart.debounceMaxMs");
+  return Object.assign(
+    start,
+    runTimeoutMs === null ? null : { runTimeoutMs },
+    startDelayMs === null ? null : { startDelayMs },
+    attributes === null ? null : { attributes },
+    memo === null ? null : { memo },
+    metadata === null ? null : { metadata },
+    wire.onFailure?.length ? onFailureFromWire(wire.onFailure) : null,
+    retentionMs === null ? null : { retentionMs },
+    historyEventsMax === null ? null : { historyEventsMax },
+    historyBytesMax === null ? null : { historyBytesMax },
+    rules === 0 ? null : { rules },
+    wire.parent ? { parent: parentFromWire(wire.parent) } : null,
+    wire.signal ? { signal: firstSignalFromWire(wire.signal) } : null,
+    wire.searchable?.length ? { searchable: wire.searchable.map(attributeFromWire) } : null,
+    scheduledTimeFromWire(wire.scheduledTime),
+    wire.forkedFrom ? { forkedFrom: originFromWire(wire.forkedFrom) } : null,
+    wire.place ? { place: queueEntryFromWire(wire.place) } : null,
+    wire.formerPlace ? { formerPlace: queueEntryFromWire(wire.formerPlace) } : null,
+    debounceMs === null ? null : { debounceMs },
+    debounceMaxMs === null ? null : { debounceMaxMs },
+    wire.debounceKey ? { debounceKey: name(wire.debounceKey, "RunStart.debounceKey") } : null,
+    wire.trace ? { trace: text(wire.trace, "RunStart.trace") } : null,
+  );
+}
+
+/** Checks the handler here, because apply cannot refuse it when the run ends. */
+function onFailureFromWire(wire: Uint8Array): Pick<RunStart, "onFailure"> {
+  const onFailure = bytes(wire, "RunStart.onFailure");
+  decodeFailureHandler(onFailure);
+  return { onFailure };
+}
+
+function originToWire({
+  dice,
+  keepsIds,
+  inherited,
+  ...origin
+}: ForkOrigin): raftwork.ForkOrigin.$Properties {
+  // The encoder only reads the arrays.
+  const rest = { inherited: (inherited ?? null) as raftwork.ForkInheritance.$Properties | null };
+  return { ...origin, ...rest, dice: [...dice], keepsIds: keepsIds === true ? true : null };
+}
+
+function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkInheritance {
+  const field = "ForkInheritance";
+  return {
+    keyOwners: (wire.keyOwners ?? []).map(({ path, runId }) => ({
+      path: path ?? "",
+      runId: id(runId, field),
+    })),
+    interrupted: (wire.interrupted ?? []).map((key) => keyFromWire(key, field)),
+    startedBefore: uint64(wire.startedBefore, field),
+    linkedRuns: (wire.linkedRuns ?? []).map((runNumber) => uint64(runNumber, field)),
+    spentLinks: (wire.spentLinks ?? []).map((key) => keyFromWire(key, field)),
+    resumesChildren: flag(wire.resumesChildren, field),
+    isFirst: flag(wire.isFirst, field),
+    retracesUntil: wire.retracesUntil ? keyFromWire(wire.retracesUntil, field) : "",
+    patched: (wire.patched ?? []).map((key) => keyFromWire(key, field)),
+    undone: (wire.undone ?? []).map((path) => text(path, field)),
+  };
+}
+
+function originFromWire(wire: raftwork.ForkOrigin.$Properties): ForkOrigin {
+  return {
+    ...refFromWire(wire, "ForkOrigin"),
+    runNumber: uint64(wire.runNumber, "ForkOrigin.runNumber"),
+    copiedThrough: uint64(wire.copiedThrough, "ForkOrigin.copiedThrough"),
+    dice: (wire.dice ?? []).map(({ before, runId }) => ({
+      before: uint64(before, "EarlierDice.before"),
+      runId: id(runId, "EarlierDice.runId"),
+    })),
+    ...(flag(wire.keepsIds, "ForkOrigin.keepsIds") ? { keepsIds: true } : null),
+    ...(wire.inherited ? { inherited: inheritanceFromWire(wire.inherited) } : null),
+  };
+}
+
+/** Decodes the reference to a parent. */
+export function parentFromWire(wire: raftwork.ParentRef.$Properties): ParentRef {
+  return {
+    ...refFromWire(wire, "ParentRef"),
+    runNumber: uint64(wire.runNumber, "ParentRef.runNumber"),
+    key: keyFromWire(wire.key, "ParentRef.key"),
+  };
+}
+
+/** 0 is a valid time. */
+function scheduledTimeFromWire(time: unknown): Pick<RunStart, "scheduledTime"> | null {
+  if (time === null || time === undefined) return null;
+  return { scheduledTime: uint64(time, "RunStart.scheduledTime") };
+}
+
+function firstSignalFromWire(wire: raftwork.FirstSignal.$Properties): FirstSignal {
+  const requestId = someBytes(wire.requestId, "FirstSignal.requestId");
+  return {
+    requestId: requestId === null ? null : id(requestId, "FirstSignal.requestId"),
+    name: name(wire.name, "FirstSignal.name"),
+    payload: bytes(wire.payload, "FirstSignal.payload"),
+  };
+}
+
+function terminateToWire(command: Terminate): raftwork.Terminate.$Properties {
+  const { workflowId, reason } = command;
+  if ("runId" in command) return { workflowId, runId: command.runId, reason };
+  return TERMINATE_CALL.toWire(command);
+}
+
+function terminateFromWire(wire: raftwork.Terminate.$Properties): Terminate {
+  const reason = text(wire.reason, "Terminate.reason");
+  const isCall = bytes(wire.requestId, "Terminate.requestId").length > 0;
+  return isCall
+    ? { type: "Terminate", ...TERMINATE_CALL.fromWire(wire) }
+    : { type: "Terminate", ...refFromWire(wire, "Terminate"), reason };
+}

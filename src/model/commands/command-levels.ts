@@ -1,0 +1,230 @@
+/**
+ * Command levels let members of different versions work together. Each member advertises the highest level that it supports, and a leader
+ * proposes only commands that all members support, so a rolling upgrade stops no old node.
+ *
+ * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. When you add
+ * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
+ */
+import { METADATA_KEY, ON_FAILURE_KEY } from "../base/names.ts";
+import { REPLAY_RULES_LEVEL } from "../base/replay-rules.ts";
+import { TYPE_KEY } from "../values/value-types.ts";
+import { type Cursor, readVarint } from "../wire/varint.ts";
+import { malformed, uint32 } from "../wire/wire.ts";
+
+/** The level that introduced each command, by command number. */
+export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
+  // 1 RunStart to 9 Signal, 15 Cancel, 16 Terminate, 19 RunParked to 21 RunFail, 23 Retire, 24 MemberJoin to 26 MemberPublish.
+  ...inLevel(1, [1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 16, 19, 20, 21, 23, 24, 25, 26]),
+  // 10 PromiseSettled to 14 ChildEnded, 17 Pause, 18 Resume, 22 RunContinueAsNew, 27 Deliver, 28 StepPlaced, 30 Send, 31 RunClosing,
+  // 32 Admit, 33 AttributesSet, 34 RunFork, 35 QueueSet, 36 StreamWrite.
+  ...inLevel(2, [10, 11, 12, 13, 14, 17, 18, 22, 27, 28, 30, 31, 32, 33, 34, 35, 36]),
+  // 37 ChildAdopt, 38 ClusterRelease.
+  ...inLevel(3, [37, 38]),
+  // 42 RunDelete, 43 RunDismiss.
+  ...inLevel(4, [42, 43]),
+  // 39 EnvironmentSet.
+  ...inLevel(4, [39]),
+]);
+
+function inLevel(level: number, numbers: readonly number[]): [number, number][] {
+  return numbers.map((number) => [number, level]);
+}
+
+/** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
+export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
+  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace,
+  // metadata, on_failure.
+  [
+    1,
+    new Map([
+      [16, 2],
+      [17, 2],
+      [18, 2],
+      [19, 2],
+      [20, 2],
+      [21, 2],
+      [22, 2],
+      [23, 2],
+      [25, 2],
+      [26, 3],
+      [27, 3],
+      [28, 4],
+      [29, 4],
+    ]),
+  ],
+  // TimerFired: settles.
+  [7, new Map([[4, 2]])],
+  // Signal: follow, workflow_name, keep_id.
+  [
+    9,
+    new Map([
+      [8, 2],
+      [9, 2],
+      [10, 2],
+    ]),
+  ],
+  // Update: is_unvalidated.
+  [11, new Map([[11, 4]])],
+  // Cancel: follow, workflow_name.
+  [
+    15,
+    new Map([
+      [5, 2],
+      [6, 2],
+    ]),
+  ],
+  // Terminate: follow, workflow_name.
+  [
+    16,
+    new Map([
+      [6, 2],
+      [7, 2],
+    ]),
+  ],
+  // RunComplete: all_seen.
+  [20, new Map([[5, 2]])],
+  // RunFail: all_seen.
+  [21, new Map([[6, 2]])],
+  // Retire: held.
+  [23, new Map([[4, 2]])],
+  // MemberJoin: labels, voters_max.
+  [
+    24,
+    new Map([
+      [6, 3],
+      [7, 3],
+    ]),
+  ],
+  // Send: keeps_child, known_at.
+  [
+    30,
+    new Map([
+      [6, 3],
+      [7, 4],
+    ]),
+  ],
+  // Admit: next_in_cycle.
+  [32, new Map([[4, 3]])],
+  // RunFork: place, open_children, inherits.
+  [
+    34,
+    new Map([
+      [3, 3],
+      [4, 3],
+      [5, 4],
+    ]),
+  ],
+  // ChildAdopt: resumes, fork.
+  [
+    37,
+    new Map([
+      [8, 4],
+      [9, 4],
+    ]),
+  ],
+]);
+
+/** The levels that a node supports: those of this version, unless a test simulates another. */
+export interface CommandLevels {
+  readonly known: number;
+  readonly byNumber: ReadonlyMap<number, number>;
+  readonly byField: ReadonlyMap<number, ReadonlyMap<number, number>>;
+}
+
+/** Highest level that this version supports; members publish it. */
+export const COMMAND_LEVEL: number = Math.max(
+  REPLAY_RULES_LEVEL,
+  ...COMMAND_LEVELS.values(),
+  ...[...FIELD_LEVELS.values()].flatMap((fields) => [...fields.values()]),
+);
+
+/** The level that every version supports. Assumed for members that advertise none. */
+export const FIRST_COMMAND_LEVEL = 1;
+
+/**
+ * Level of `RunStart.formerPlace` and `ForkOrigin.keepsIds`, which are nested in a fork or a continuation. `levelOfCommand` does
+ * not read nested messages, so the proposer must leave them out below this level.
+ */
+export const NESTED_START_LEVEL = 3;
+
+/**
+ * Level of `RunStart.trace`. Apply does not read it, but encodes starts again: those of children, continuations, forks and debounced runs.
+ * An older member would drop the field and write a different history. The proposer must leave it out of nested starts too.
+ */
+export const TRACE_LEVEL = 3;
+
+/** Level of `ForkOrigin.inherited`. */
+export const FORK_INHERITANCE_LEVEL = 4;
+
+/** Level of `EnvironmentSet`. */
+export const ENVIRONMENT_LEVEL = 4;
+
+/** From this level on, a leader proposes an update with the input that its validation returns. */
+export const CHECKED_INPUT_LEVEL = 4;
+
+/** Level of `Send.knownAt`. */
+export const KNOWN_AT_LEVEL = 4;
+
+/** Level of the payloads that {@link levelOfPayloads} finds. */
+export const PAYLOAD_LEVEL = 4;
+
+const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${key}":`);
+
+/**
+ * Returns the level that the payloads in these bytes need, however deeply they are nested. Payloads
+ * are JSON, so a search finds them; in a user's string the quotes would be escaped.
+ */
+export function levelOfPayloads(bytes: Uint8Array): number {
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  return PAYLOAD_MARKS.some((mark) => buffer.includes(mark)) ? PAYLOAD_LEVEL : FIRST_COMMAND_LEVEL;
+}
+
+/** The levels of this version. */
+export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({
+  known: COMMAND_LEVEL,
+  byNumber: COMMAND_LEVELS,
+  byField: FIELD_LEVELS,
+});
+
+/** Returns the level of an encoded command, with its fields and payloads; Infinity for an unknown command. */
+export function levelOfCommand(
+  encoded: Uint8Array,
+  { byNumber, byField }: Pick<CommandLevels, "byNumber" | "byField">,
+): number {
+  const cursor: Cursor = { bytes: encoded, at: 0 };
+  const number = fieldOf(readVarint(cursor, COMMAND));
+  const level = Math.max(byNumber.get(number) ?? Infinity, levelOfPayloads(encoded));
+  const levels = byField.get(number);
+  if (levels === undefined) return level;
+  const length = readVarint(cursor, COMMAND);
+  const end = cursor.at + length;
+  let highest = level;
+  while (cursor.at < end) {
+    const tag = readVarint(cursor, COMMAND);
+    highest = Math.max(highest, levels.get(fieldOf(tag)) ?? level);
+    skip(cursor, tag % 8);
+  }
+  return highest;
+}
+
+const COMMAND = "command";
+
+function fieldOf(tag: number): number {
+  return Math.floor(tag / 8);
+}
+
+/** Skips the value of a field by its wire type: 0 varint, 1 eight bytes, 2 length-delimited, 5 four bytes. */
+function skip(cursor: Cursor, wireType: number): void {
+  if (wireType === 0) readVarint(cursor, COMMAND);
+  else if (wireType === 1) cursor.at += 8;
+  else if (wireType === 2) {
+    const length = readVarint(cursor, COMMAND);
+    cursor.at += length;
+  } else if (wireType === 5) cursor.at += 4;
+  else malformed(COMMAND, "a wire type of 0, 1, 2 or 5", `${wireType}`);
+}
+
+/** Decodes a level. @throws {MalformedBytesError} if it is not a uint32. */
+export function commandLevelFromWire(value: unknown, field: string): number {
+  return Math.max(uint32(value, field), FIRST_COMMAND_LEVEL);
+}

@@ -1,0 +1,240 @@
+/** Queues in which runs wait to start: their limits, commands, records and keys. */
+
+import { raftwork } from "../../gen/raftwork.js";
+import { ADMIT_RUNS_MAX } from "../base/limits.ts";
+import { below, END_OF_ID, malformedKey, orderedNumber, parseNumber } from "../state/key-parts.ts";
+import type { KeyRange } from "../state/state-reader.ts";
+import {
+  list,
+  type MessageCodec,
+  messageCodec,
+  nullable,
+  optional,
+} from "../wire/message-codec.ts";
+import {
+  decodeWith,
+  flag,
+  id,
+  malformed,
+  name,
+  someUint64,
+  text,
+  uint32,
+  uint64,
+} from "../wire/wire.ts";
+import type { RunRef } from "./command.ts";
+import { commandForm, type FormsOf, refFromWire, tableForm } from "./command-form.ts";
+
+/** At most `limit` starts in any window of `perMs`. */
+export interface QueueRate {
+  readonly limit: number;
+  readonly perMs: number;
+}
+
+/** Limits of a queue. An absent field means no limit. */
+export interface QueueLimits {
+  /** Maximum number of admitted runs at a time. */
+  readonly concurrency?: number | undefined;
+  readonly rate?: QueueRate | undefined;
+  /** The same for the runs of one key. */
+  readonly keyConcurrency?: number | undefined;
+  readonly keyRate?: QueueRate | undefined;
+}
+
+/** The queue entry of a run that is waiting or admitted. */
+export interface QueueEntry {
+  readonly queue: string;
+  /** Runs of one key have their own limits, and take turns with other keys; "" for runs without a key. */
+  readonly key: string;
+  /** The highest goes first. */
+  readonly priority: number;
+}
+
+/** Admits runs that wait in a queue, so that their functions are called. Each gets it as a history event, without `runs`. */
+export interface Admit {
+  readonly type: "Admit";
+  readonly queue: string;
+  /** Bounded by limits.ts. */
+  readonly runs: readonly RunRef[];
+  /** How long their start times must be stored, in ms of machine time; 0 for not at all. */
+  readonly windowMs: number;
+  /** Position of the queue's next start in its cycle, from 1, stored for the next leader. Undefined leaves it unchanged. */
+  readonly nextInCycle?: number | undefined;
+}
+
+/** Command level of `Admit.nextInCycle`. */
+export const QUEUE_CYCLE_LEVEL = 3;
+
+/** A caller changes the settings of a queue. */
+export interface QueueSet {
+  readonly type: "QueueSet";
+  readonly name: string;
+  readonly requestId: Uint8Array;
+  /** Undefined leaves it unchanged. */
+  readonly isPaused?: boolean | undefined;
+  /** Overrides the limits defined in code. Null removes the override, and undefined leaves it unchanged. */
+  readonly limits?: QueueLimits | null | undefined;
+}
+
+/** QueueSet.pause is an index into this list. */
+const PAUSES: readonly (boolean | undefined)[] = [undefined, true, false];
+
+const LIMITS: MessageCodec<QueueLimits> = messageCodec("QueueLimits", raftwork.QueueLimits, {
+  concurrency: optional(uint64),
+  rate: optional(rateFromWire),
+  keyConcurrency: optional(uint64),
+  keyRate: optional(rateFromWire),
+});
+
+/** Encodings of the queue commands, by type. */
+export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
+  Admit: tableForm(32, "Admit", {
+    runs: list(refFromWire, ADMIT_RUNS_MAX),
+    queue: name,
+    windowMs: uint64,
+    nextInCycle: optional(uint32),
+  }),
+  QueueSet: commandForm(35, "queueSet", {
+    message: raftwork.QueueSet,
+    toWire: ({ isPaused, limits, ...rest }: QueueSet) => ({
+      ...rest,
+      pause: PAUSES.indexOf(isPaused) || null,
+      limits: limits ? LIMITS.toWire(limits) : null,
+      resetsLimits: limits === null ? true : null,
+    }),
+    fromWire: queueSetFromWire,
+  }),
+};
+
+function queueSetFromWire(wire: raftwork.QueueSet.$Properties): QueueSet {
+  const pause = uint32(wire.pause, "QueueSet.pause");
+  if (pause >= PAUSES.length) malformed("QueueSet.pause", "0 to 2", `${pause}`);
+  const isPaused = PAUSES[pause];
+  const resets = flag(wire.resetsLimits, "QueueSet.resetsLimits");
+  return {
+    type: "QueueSet",
+    name: name(wire.name, "QueueSet.name"),
+    requestId: id(wire.requestId, "QueueSet.requestId"),
+    ...(isPaused === undefined ? null : { isPaused }),
+    ...(wire.limits ? { limits: LIMITS.fromWire(wire.limits) } : resets ? { limits: null } : null),
+  };
+}
+
+function rateFromWire(wire: raftwork.QueueRate.$Properties, field: string): QueueRate {
+  const limit = someUint64(wire.limit, `${field}.limit`);
+  const perMs = someUint64(wire.perMs, `${field}.perMs`);
+  return limit === null || perMs === null
+    ? malformed(field, "a limit and a span of at least 1", `${limit ?? 0} in ${perMs ?? 0} ms`)
+    : { limit, perMs };
+}
+
+/** Decodes the queue entry of a start or an operation row. @throws {MalformedBytesError} if it is invalid. */
+export function queueEntryFromWire(wire: raftwork.Place.$Properties): QueueEntry {
+  const priority: unknown = wire.priority ?? 0;
+  return {
+    queue: name(wire.queue, "Place.queue"),
+    key: text(wire.key, "Place.key"),
+    priority: Number.isFinite(priority)
+      ? (priority as number)
+      : malformed("Place.priority", "a finite number", String(priority)),
+  };
+}
+
+/** Encodes a queue entry. */
+export function queueEntryToWire({ queue, key, priority }: QueueEntry): raftwork.Place.$Properties {
+  return { queue, key: key || null, priority: priority || null };
+}
+
+/** The settings that an operator has made for a queue. */
+export interface QueueRecord {
+  readonly isPaused: boolean;
+  /** Overrides the limits defined in code; null if those apply. */
+  readonly limits: QueueLimits | null;
+}
+
+/** Encoding of the settings of a queue. */
+export const QUEUE_RECORD_CODEC: MessageCodec<QueueRecord> = messageCodec(
+  "QueueRecord",
+  raftwork.QueueRecord,
+  { isPaused: flag, limits: nullable(LIMITS) },
+);
+
+/** Encoding of a queue's position in its cycle of starts. */
+export const QUEUE_CYCLE_CODEC: MessageCodec<{ readonly next: number }> = messageCodec(
+  "QueueCycleRecord",
+  raftwork.QueueCycleRecord,
+  { next: uint32 },
+);
+
+/** Number of runs started at one machine time, by key. */
+export type StartCounts = ReadonlyMap<string, number>;
+
+/** Encodes the starts of one machine time. */
+export function encodeQueueStarts(counts: StartCounts): Uint8Array {
+  return raftwork.QueueStartsRecord.encode({
+    keys: [...counts.keys()],
+    counts: [...counts.values()],
+  }).finish();
+}
+
+/** Decodes the starts of one machine time. @throws {MalformedBytesError} if they are malformed. */
+export function decodeQueueStarts(encoded: Uint8Array): StartCounts {
+  const wire = decodeWith("QueueStartsRecord", () => raftwork.QueueStartsRecord.decode(encoded));
+  const { keys, counts } = wire;
+  if (keys.length !== counts.length) {
+    malformed("QueueStartsRecord", "a count for each key", `${counts.length} for ${keys.length}`);
+  }
+  const read = keys.map((key, at): [string, number] => [
+    text(key, "QueueStartsRecord.keys"),
+    uint64(counts[at], "QueueStartsRecord.counts"),
+  ]);
+  return new Map(read);
+}
+
+// Keys of queues. state-keys.ts has the layout of all keys.
+
+/** Key of a queue's settings. */
+export function queueKey(name: string): string {
+  return `queue/${name}`;
+}
+
+/** Key range of the settings of all queues. */
+export function allQueues(): KeyRange {
+  return below("queue/");
+}
+
+/** Returns the queue name in a settings key. */
+export function parseQueueKey(key: string): string {
+  return key.slice("queue/".length);
+}
+
+/** Key of a queue's position in its cycle of starts. */
+export function queueCycleKey(name: string): string {
+  return `queueCycle/${name}`;
+}
+
+/** Key of a queue's starts at one machine time. */
+export function queueStartsKey(name: string, machineTime: number): string {
+  return `queueStarts/${name}${END_OF_ID}${orderedNumber(machineTime)}`;
+}
+
+/** Key range of the starts of all queues, oldest first within each queue. */
+export function allQueueStarts(): KeyRange {
+  return below("queueStarts/");
+}
+
+/** Parses the key of a queue's starts. @throws {MalformedBytesError} if it is malformed. */
+export function parseQueueStartsKey(key: string): { name: string; machineTime: number } {
+  const end = key.indexOf(END_OF_ID);
+  if (end < 0) throw malformedKey(key);
+  const machineTime = parseNumber(key.slice(end + 1), key);
+  return { name: key.slice("queueStarts/".length, end), machineTime };
+}
+
+/**
+ * Returns the workflow id under which a queue's QueueSet requests are stored. Their ids are random, so they cannot collide with those of a
+ * run of that name.
+ */
+export function queueRequests(name: string): string {
+  return `queue:${name}`;
+}

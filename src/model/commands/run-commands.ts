@@ -1,0 +1,413 @@
+/** A run's own commands, which the leader proposes for that run only, and their encodings. Also has the encoding of RunFork. */
+
+import { raftwork } from "../../gen/raftwork.js";
+import { type Attribute, attributeFromWire, attributeToWire } from "../state/attribute.ts";
+import { list, optional } from "../wire/message-codec.ts";
+import { bytes, choice, flag, id, malformed, name, uint32, uint64 } from "../wire/wire.ts";
+import { type RunStart, startFromWire, startToWire } from "./call-commands.ts";
+import type { Failure, Outcome, RunFork, RunRef } from "./command.ts";
+import { FAIL_KINDS } from "./command-choices.ts";
+import {
+  commandForm,
+  type FormsOf,
+  keyFromWire,
+  outcomeFromWire,
+  outcomeToWire,
+  REF_FIELDS,
+  refFromWire,
+  someFailure,
+  tableForm,
+} from "./command-form.ts";
+import { failureToWire } from "./failure-wire.ts";
+import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
+
+/** The outcome of one operation. */
+export interface Checkpoint extends RunRef {
+  readonly type: "Checkpoint";
+  readonly key: string;
+  readonly outcome: Outcome;
+  /** Duration of the step attempt that produced the outcome, in ms; never 0. */
+  readonly tookMs?: number | undefined;
+}
+
+/** Records the start of a step attempt before it runs. Not a history event. */
+export interface StepAttemptStarted extends RunRef {
+  readonly type: "StepAttemptStarted";
+  readonly key: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** The previous attempt did not end: its leader died or was deposed. @defaultValue false */
+  readonly interrupted?: boolean | undefined;
+}
+
+/** Records the worker of a long-running attempt, so that the next leader waits for it. Not a history event. */
+export interface StepPlaced extends RunRef {
+  readonly type: "StepPlaced";
+  readonly key: string;
+  /** From 1. */
+  readonly attempt: number;
+  /** Replica id of the worker. */
+  readonly replicaId: number;
+}
+
+/** An attempt of a step failed and will be retried. */
+export interface StepAttemptFailed extends RunRef {
+  readonly type: "StepAttemptFailed";
+  readonly key: string;
+  readonly attempt: number;
+  readonly failure: Failure;
+  readonly retryDelayMs: number;
+  /** Details of its last heartbeat as a payload; if absent, the stored details remain. */
+  readonly lastHeartbeat?: Uint8Array | undefined;
+  /** How long the attempt took, in ms; never 0. */
+  readonly tookMs?: number | undefined;
+}
+
+/** A heartbeat of a step attempt. Not a history event. */
+export interface StepHeartbeat extends RunRef {
+  readonly type: "StepHeartbeat";
+  readonly key: string;
+  readonly attempt: number;
+  /** Encoded as a payload. */
+  readonly details: Uint8Array;
+}
+
+/** A timer, due `durationMs` after it is applied, or at `deadlineMs` of machine time. */
+export interface TimerSet extends RunRef {
+  readonly type: "TimerSet";
+  readonly key: string;
+  readonly due: { readonly durationMs: number } | { readonly deadlineMs: number };
+}
+
+/** The timer of an operation is due. With TIMEOUT_KEY, it ends the run. */
+export interface TimerFired extends RunRef {
+  readonly type: "TimerFired";
+  readonly key: string;
+  /** A promise has timed out and can no longer be settled. @defaultValue false */
+  readonly settles?: boolean | undefined;
+}
+
+/** Removes a timer or retry delay that is no longer awaited. Not a history event. */
+export interface TimerCancelled extends RunRef {
+  readonly type: "TimerCancelled";
+  readonly key: string;
+}
+
+/** The leader suspended the run, which has consumed all events through `seq`. Not a history event. */
+export interface RunParked extends RunRef {
+  readonly type: "RunParked";
+  readonly seq: number;
+}
+
+/** How much of the history a function had seen when it ended. */
+export interface SeenHistory {
+  /** Seq of the last event that it had consumed. */
+  readonly consumedThrough: number;
+  /** The run ends only if that is its last event. Otherwise it is closing, and the function consumes the rest. @defaultValue false */
+  readonly allSeen?: boolean | undefined;
+}
+
+/** The function returned. */
+export interface RunComplete extends RunRef, SeenHistory {
+  readonly type: "RunComplete";
+  readonly value: Uint8Array;
+}
+
+/** The function threw. */
+export interface RunFail extends RunRef, SeenHistory {
+  readonly type: "RunFail";
+  readonly failure: Failure;
+  /** `cancelled`: it threw because cancellation was requested. @defaultValue "failed" */
+  readonly kind?: "failed" | "cancelled" | undefined;
+}
+
+/** Ends a run immediately. Issued by the engine; also the last event of a run that was replaced by a new one. */
+export interface TerminateRun extends RunRef {
+  readonly type: "Terminate";
+  /** Human-readable; "" if none was given. */
+  readonly reason: string;
+}
+
+/** The function has returned but handlers are still running, so the run rejects further signals and updates. Not a history event. */
+export interface RunClosing extends RunRef {
+  readonly type: "RunClosing";
+}
+
+/** The result of an update handler. */
+export interface UpdateCompleted extends RunRef {
+  readonly type: "UpdateCompleted";
+  /** `update:add#3` */
+  readonly key: string;
+  readonly outcome: Outcome;
+  /** Request id of the Update. */
+  readonly requestId: Uint8Array;
+}
+
+/** The run changes its search attributes. */
+export interface AttributesSet extends RunRef {
+  readonly type: "AttributesSet";
+  /** `attributes#3` */
+  readonly key: string;
+  readonly attributes: readonly Attribute[];
+  /** Names of the attributes to remove. */
+  readonly removed: readonly string[];
+}
+
+/** An inclusive range of events. */
+export interface SeqRange {
+  readonly from: number;
+  readonly through: number;
+}
+
+/** Ends a run and starts the next one of its workflow id. */
+export interface RunContinueAsNew extends RunRef {
+  readonly type: "RunContinueAsNew";
+  /** All messages after this seq are carried over… */
+  readonly consumedThrough: number;
+  /** …and so are these earlier ones, which were not handled. */
+  readonly kept: readonly SeqRange[];
+  readonly start: RunStart;
+}
+
+// The commands of RUN_FORMS. A checkpoint with a value is normally encoded and decoded by checkpoint-wire.ts.
+
+type RunCommand =
+  | Checkpoint
+  | StepAttemptStarted
+  | StepPlaced
+  | StepAttemptFailed
+  | StepHeartbeat
+  | TimerSet
+  | TimerFired
+  | TimerCancelled
+  | RunParked
+  | RunComplete
+  | RunFail
+  | RunContinueAsNew
+  | RunClosing
+  | UpdateCompleted
+  | AttributesSet;
+
+/** Encodings of a run's own commands, by type. */
+export const RUN_FORMS: FormsOf<RunCommand> = {
+  Checkpoint: commandForm(2, "checkpoint", {
+    message: raftwork.Checkpoint,
+    toWire: ({ outcome, tookMs = 0, ...rest }: Checkpoint) => ({
+      ...rest,
+      ...outcomeToWire(outcome),
+      tookMs,
+    }),
+    fromWire: checkpointFromWire,
+  }),
+  StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
+    message: raftwork.StepAttemptStarted,
+    toWire: ({ interrupted, ...rest }: StepAttemptStarted) => ({
+      ...rest,
+      interrupted: interrupted === true ? true : null,
+    }),
+    fromWire: attemptStartedFromWire,
+  }),
+  StepPlaced: tableForm(28, "StepPlaced", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    replicaId: uint64,
+  }),
+  StepAttemptFailed: tableForm(4, "StepAttemptFailed", {
+    tookMs: optional(uint64),
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    failure: { fromWire: someFailure, toWire: failureToWire },
+    retryDelayMs: uint64,
+    lastHeartbeat: optional(bytes),
+  }),
+  StepHeartbeat: tableForm(5, "StepHeartbeat", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    details: bytes,
+  }),
+  TimerSet: commandForm(6, "timerSet", {
+    message: raftwork.TimerSet,
+    toWire: ({ due, ...rest }: TimerSet) => ({ ...rest, ...due }),
+    fromWire: timerSetFromWire,
+  }),
+  TimerFired: tableForm(7, "TimerFired", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    settles: optional(flag),
+  }),
+  TimerCancelled: tableForm(8, "TimerCancelled", { ...REF_FIELDS, key: keyFromWire }),
+  RunParked: tableForm(19, "RunParked", { ...REF_FIELDS, seq: uint64 }),
+  RunComplete: commandForm(20, "runComplete", {
+    message: raftwork.RunComplete,
+    toWire: ({ workflowId, runId, value, consumedThrough, allSeen }: RunComplete) => ({
+      workflowId,
+      runId,
+      value,
+      consumedThrough,
+      allSeen: allSeen === true ? true : null,
+    }),
+    fromWire: runCompleteFromWire,
+  }),
+  RunFail: commandForm(21, "runFail", {
+    message: raftwork.RunFail,
+    toWire: ({ failure, kind = "failed", allSeen, ...rest }: RunFail) => ({
+      ...rest,
+      failure: failureToWire(failure),
+      kind: FAIL_KINDS.indexOf(kind) || null,
+      allSeen: allSeen === true ? true : null,
+    }),
+    fromWire: runFailFromWire,
+  }),
+  UpdateCompleted: commandForm(12, "updateCompleted", {
+    message: raftwork.UpdateCompleted,
+    toWire: ({ outcome, ...rest }: UpdateCompleted) => ({ ...rest, ...outcomeToWire(outcome) }),
+    fromWire: (wire): UpdateCompleted => ({
+      type: "UpdateCompleted",
+      ...refFromWire(wire, "UpdateCompleted"),
+      key: keyFromWire(wire.key, "UpdateCompleted.key"),
+      outcome: outcomeFromWire(wire, "UpdateCompleted"),
+      requestId: id(wire.requestId, "UpdateCompleted.requestId"),
+    }),
+  }),
+  RunClosing: tableForm(31, "RunClosing", REF_FIELDS),
+  RunContinueAsNew: commandForm(22, "runContinueAsNew", {
+    message: raftwork.RunContinueAsNew,
+    toWire: ({ kept, start, ...rest }: RunContinueAsNew) => ({
+      ...rest,
+      kept: [...kept],
+      start: startToWire(start),
+    }),
+    fromWire: continueAsNewFromWire,
+  }),
+  AttributesSet: tableForm(33, "AttributesSet", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attributes: list({ fromWire: attributeFromWire, toWire: attributeToWire }),
+    removed: list(name),
+  }),
+};
+
+function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
+  const outcome = outcomeFromWire(wire, "Checkpoint");
+  // No spread in the most frequent commands: after one, each property is added on the slow path.
+  const { workflowId, runId } = refFromWire(wire, "Checkpoint");
+  const key = keyFromWire(wire.key, "Checkpoint.key");
+  const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
+  const checkpoint = { type: "Checkpoint", workflowId, runId, key, outcome } as const;
+  return tookMs === 0 ? checkpoint : { ...checkpoint, tookMs };
+}
+
+function attemptStartedFromWire(wire: raftwork.StepAttemptStarted.$Properties): StepAttemptStarted {
+  const isInterrupted = flag(wire.interrupted, "StepAttemptStarted.interrupted");
+  return {
+    type: "StepAttemptStarted",
+    ...refFromWire(wire, "StepAttemptStarted"),
+    key: keyFromWire(wire.key, "StepAttemptStarted.key"),
+    attempt: uint32(wire.attempt, "StepAttemptStarted.attempt"),
+    ...(isInterrupted ? { interrupted: true } : null),
+  };
+}
+
+function timerSetFromWire(wire: raftwork.TimerSet.$Properties): TimerSet {
+  const { deadlineMs, durationMs } = wire;
+  return {
+    type: "TimerSet",
+    ...refFromWire(wire, "TimerSet"),
+    key: keyFromWire(wire.key, "TimerSet.key"),
+    due:
+      deadlineMs === undefined || deadlineMs === null
+        ? { durationMs: uint64(durationMs, "TimerSet.durationMs") }
+        : { deadlineMs: uint64(deadlineMs, "TimerSet.deadlineMs") },
+  };
+}
+
+function runCompleteFromWire(wire: raftwork.RunComplete.$Properties): RunComplete {
+  const { workflowId, runId } = refFromWire(wire, "RunComplete");
+  return {
+    type: "RunComplete",
+    workflowId,
+    runId,
+    value: bytes(wire.value, "RunComplete.value"),
+    consumedThrough: uint64(wire.consumedThrough, "RunComplete.consumedThrough"),
+    ...(flag(wire.allSeen, "RunComplete.allSeen") ? { allSeen: true } : null),
+  };
+}
+
+function runFailFromWire(wire: raftwork.RunFail.$Properties): RunFail {
+  const kind = choice(FAIL_KINDS, wire.kind, "RunFail.kind");
+  return {
+    type: "RunFail",
+    ...refFromWire(wire, "RunFail"),
+    failure: someFailure(wire.failure, "RunFail.failure"),
+    consumedThrough: uint64(wire.consumedThrough, "RunFail.consumedThrough"),
+    ...(kind === "failed" ? null : { kind }),
+    ...(flag(wire.allSeen, "RunFail.allSeen") ? { allSeen: true } : null),
+  };
+}
+
+function continueAsNewFromWire(wire: raftwork.RunContinueAsNew.$Properties): RunContinueAsNew {
+  const { start } = wire;
+  return {
+    type: "RunContinueAsNew",
+    ...refFromWire(wire, "RunContinueAsNew"),
+    consumedThrough: uint64(wire.consumedThrough, "RunContinueAsNew.consumedThrough"),
+    kept: rangesFromWire(wire.kept),
+    start: start ? startFromWire(start) : malformed("RunContinueAsNew.start", "a start", "none"),
+  };
+}
+
+/** Decodes ranges of events. @throws {MalformedBytesError} if a bound is invalid. */
+export function rangesFromWire(
+  ranges: readonly raftwork.SeqRange.$Properties[] | null | undefined,
+): SeqRange[] {
+  return (ranges ?? []).map(({ from, through }) => ({
+    from: uint64(from, "SeqRange.from"),
+    through: uint64(through, "SeqRange.through"),
+  }));
+}
+
+/** Encoding of RunFork. */
+export const FORK_FORMS: FormsOf<RunFork> = {
+  RunFork: commandForm(34, "runFork", {
+    message: raftwork.RunFork,
+    toWire: forkToWire,
+    fromWire: forkFromWire,
+  }),
+};
+
+/** Encodes a fork, which may be nested in an adoption. */
+export function forkToWire({
+  start,
+  kept,
+  place,
+  openChildren = [],
+}: RunFork): raftwork.RunFork.$Properties {
+  return {
+    start: startToWire(start),
+    kept: [...kept],
+    place: place === undefined ? null : queueEntryToWire(place),
+    openChildren: [...openChildren],
+    inherits: start.forkedFrom.inherited === undefined ? null : true,
+  };
+}
+
+/** Decodes a fork. */
+export function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
+  const { workflowId, requestId, forkedFrom, ...rest } = startFromWire(wire.start ?? {});
+  if (forkedFrom === undefined) return malformed("RunFork.start", "a start of a fork", "another");
+  const openChildren = (wire.openChildren ?? []).map((key) =>
+    keyFromWire(key, "RunFork.openChildren"),
+  );
+  return {
+    type: "RunFork",
+    workflowId,
+    requestId,
+    start: { workflowId, requestId, forkedFrom, ...rest },
+    kept: rangesFromWire(wire.kept),
+    ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),
+    ...(openChildren.length > 0 ? { openChildren } : null),
+  };
+}

@@ -1,0 +1,195 @@
+/**
+ * Bulk operations: the node forks, retries, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
+ * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
+ */
+import { randomUUID } from "node:crypto";
+import { eachConcurrently } from "../../api/bulk.ts";
+import { RaftworkError } from "../../errors/index.ts";
+import { RequestRefusedError } from "../../http/errors.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
+import type { ServedNode } from "../base/served-node.ts";
+import { type ListedName, shortHash } from "../stats/causes.ts";
+import type { RouteCall } from "./route.ts";
+import { parentOf } from "./run-family.ts";
+
+/** Number of runs handled at a time. Their commits arrive together, so more would hold the main thread for longer. */
+const CONCURRENCY = 16;
+/** Number of finished operations that a node retains. */
+const RETAINED_MAX = 20;
+
+/** A run that was forked or retried. It has failed again if it needs attention with more than `historyLength` events. */
+interface Repaired extends RunName {
+  readonly historyLength: number;
+}
+
+/** Outcomes in the audit log. The route alone does not say what was done to a run. */
+const OUTCOMES = { fork: "done", retry: "done", dismiss: "dismissed", delete: "deleted" } as const;
+
+type BulkCall = RouteCall<unknown, BulkRequest>;
+
+/** The bulk operations of one node. */
+export class BulkOperations {
+  readonly #all = new Map<string, BulkOperation>();
+  #isClosed = false;
+
+  get(id: string): BulkOperation | undefined {
+    return this.#all.get(id);
+  }
+
+  /** Returns the operations, the newest first. */
+  list(): BulkOperation[] {
+    return [...this.#all.values()].reverse();
+  }
+
+  /** Starts an operation, unless the request is a repeat or the same work is in progress. */
+  async start(call: BulkCall): Promise<BulkOperation> {
+    const { node, body, view } = call;
+    const id = shortHash(call.idempotencyKey ?? randomUUID());
+    const cause = await call.causes.find(node, body.filter.cause, view.areHidden);
+    const runs = cause?.runs ?? [];
+    const isSame = ({ request, isOver }: BulkOperation): boolean =>
+      !isOver && request.do === body.do && request.filter.cause === body.filter.cause;
+    const known = this.#all.get(id) ?? this.list().find(isSame);
+    if (known !== undefined) return known;
+    if (cause && body.confirmed) checkConfirmed(cause.answer, body.confirmed);
+    const finished = this.list().filter(({ isOver }) => isOver);
+    for (const old of finished.slice(RETAINED_MAX - 1)) this.#all.delete(old.id);
+    const operation = new BulkOperation(id, call, runs.length);
+    this.#all.set(id, operation);
+    const isOpen = (): boolean => !this.#isClosed && node.core.lifecycle === "open";
+    void eachConcurrently(runs.values(), CONCURRENCY, async (run) => {
+      if (!isOpen()) return;
+      await operation.repair(run, call);
+      // A run that is skipped may have needed no I/O.
+      await node.pause();
+    });
+    return operation;
+  }
+
+  /** Stops all operations. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}
+
+/** One operation. */
+export class BulkOperation {
+  readonly id: string;
+  readonly request: BulkRequest;
+  /** Runs that have ended with a failure again. */
+  readonly #failed: ListedName[] = [];
+  /** Runs that were still open at the last report. */
+  readonly #open = new Set<Repaired>();
+  readonly #counts = { done: 0, skipped: 0, refused: 0, completed: 0 };
+  readonly #fixed: Pick<BulkAnswer, "nodeId" | "startedAt" | "matched">;
+  #refusal: { readonly code: string; readonly message: string } | null = null;
+
+  constructor(id: string, { node, body }: BulkCall, matched: number) {
+    const { nodeId, time: startedAt } = node.asOf();
+    this.id = id;
+    this.request = body;
+    this.#fixed = { nodeId, startedAt, matched };
+  }
+
+  /** True once every run has been handled. */
+  get isOver(): boolean {
+    const { done, skipped, refused } = this.#counts;
+    return done + skipped + refused === this.#fixed.matched;
+  }
+
+  /** Applies the action to one run. Never rejects. */
+  async repair({ workflowId, runNumber, startedAt }: ListedName, call: BulkCall): Promise<void> {
+    const { node, client } = call;
+    const name = { workflowId, runNumber };
+    try {
+      // The run may have been repaired since its cause was computed.
+      const { calls, reader } = node.core.group;
+      const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
+      const { needsLook, historyLength = 0 } = found ?? {};
+      const { do: action, children, reason } = this.request;
+      const applies =
+        action === "retry"
+          ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
+          : needsLook === "failed" && !(action === "fork" && isLeftToParent(node, name));
+      if (!applies || found?.startedAt !== startedAt) {
+        this.#counts.skipped += 1;
+        return;
+      }
+      const run = client.runAt(name);
+      if (action === "fork") {
+        const fork = await run.fork({ queued: true, children });
+        this.#open.add({ ...name, runNumber: fork.runNumber ?? 0, historyLength: 0 });
+      } else if (action === "retry") {
+        await run.retry();
+        // A retry adds one event. A run that is blocked again adds none.
+        this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
+      } else await (action === "dismiss" ? run.dismiss({ reason }) : run.delete());
+      this.#counts.done += 1;
+      call.auditRun(workflowId, OUTCOMES[action]);
+    } catch (error) {
+      const isOurs = error instanceof RaftworkError;
+      if (!isOurs) node.core.logger.error({ err: error, workflowId }, "a bulk operation failed");
+      const { code, message } = isOurs ? error : { code: "ERR_INTERNAL", message: "see the log" };
+      this.#counts.refused += 1;
+      this.#refusal ??= { code, message };
+      call.auditRun(workflowId, code);
+    }
+  }
+
+  /** Checks what has become of the runs. Returns the report, and the runs that have failed again. */
+  async check(
+    node: ServedNode,
+    areHidden: boolean,
+  ): Promise<{ readonly answer: BulkAnswer; readonly failed: readonly ListedName[] }> {
+    const { reader } = node.core.group;
+    const failing: ListedName[] = [];
+    await node.inSlices(this.#open, (one) => {
+      const run = reader.findRun(one.workflowId, one.runNumber);
+      if (run?.status === "running") {
+        const hasMoved = run.historyLength > one.historyLength;
+        if (hasMoved && reader.statusSummary(run)?.needsLook)
+          failing.push({ ...one, startedAt: run.startedAt });
+        return;
+      }
+      this.#open.delete(one);
+      if (run?.status === "completed") this.#counts.completed += 1;
+      else if (run?.status === "failed" || run?.status === "timedOut") {
+        this.#failed.push({ ...one, startedAt: run.startedAt });
+      }
+    });
+    const failed = [...failing];
+    await node.inSlices(this.#failed, (one) => {
+      const run = reader.findRun(one.workflowId, one.runNumber);
+      if (run?.startedAt === one.startedAt) failed.push(one);
+    });
+    const { code = null, message = null } = this.#refusal ?? {};
+    const answer = {
+      id: this.id,
+      do: this.request.do,
+      isOver: this.isOver,
+      ...this.#fixed,
+      ...this.#counts,
+      running: Math.max(0, this.#open.size - failing.length),
+      failedAgain: failed.length,
+      refusal: areHidden ? code : message,
+    };
+    return { answer, failed };
+  }
+}
+
+function checkConfirmed(
+  { count, lastFailedAt }: CauseAnswer,
+  confirmed: NonNullable<BulkRequest["confirmed"]>,
+): void {
+  if (count <= confirmed.count && (lastFailedAt ?? 0) <= (confirmed.lastFailedAt ?? 0)) return;
+  const expected = `only the confirmed runs in the cause (${confirmed.count})`;
+  throw new RequestRefusedError({ status: 409, expected, found: `${count}, with new failures` });
+}
+
+/** True for a child whose parent has failed or was forked. The parent's fork restarts or resumes the child, so forking both would do its work twice. */
+export function isLeftToParent(node: ServedNode, name: RunName): boolean {
+  const link = parentOf(node, name);
+  const parent = link && node.core.group.reader.findRun(link.workflowId, link.runNumber);
+  return parent?.status === "failed" || parent?.forkedTo !== undefined;
+}

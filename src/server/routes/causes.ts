@@ -1,0 +1,198 @@
+/** Routes for causes, their runs, and bulk operations on them. */
+import * as v from "valibot";
+import { InvalidArgumentError } from "../../errors/index.ts";
+import type { CausesAnswer } from "../../http/answers.ts";
+import { RequestRefusedError, RoleTooLowError } from "../../http/errors.ts";
+import { assertWellFormed } from "../../model/base/names.ts";
+import { decodeCursor, encodeCursor } from "../../model/run-listing.ts";
+import { runAt } from "../../model/run-query.ts";
+import { runPosition } from "../../model/state/state-keys.ts";
+import { compareUtf8 } from "../../util/utf8-order.ts";
+import type { BulkAnswer, BulkRequest } from "../../view/causes.ts";
+import { asOf as asOfSchema } from "../base/answer-schemas.ts";
+import { consistency } from "../base/query-schemas.ts";
+import { firstOf, type ListedName } from "../stats/causes.ts";
+import type { BulkOperation } from "./bulk-operations.ts";
+import { type Route, type RouteCall, route } from "./route.ts";
+
+/** `GET /causes` reports this many bulk operations, of the last day. */
+const REPORTS_MAX = 3;
+const DAY_MS = 24 * 3_600_000;
+
+/** The id of a cause. */
+export const causeId: v.GenericSchema<string> = v.pipe(
+  v.string(),
+  v.regex(/^(other|[\da-f]{8}(-[\da-f]{8})?)$/, "Expected the id of a cause"),
+);
+
+const ACTIONS = ["fork", "retry", "dismiss", "delete"] as const;
+const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
+  v.strictObject({
+    filter: v.strictObject({ cause: causeId }),
+    do: v.picklist(ACTIONS, "Expected fork, retry, dismiss or delete"),
+    confirmed: v.optional(
+      v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
+    ),
+    reason: v.optional(v.string()),
+    children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+  }),
+  v.check(
+    (body) => body.do === "fork" || body.children === undefined,
+    "Expected children only with fork",
+  ),
+  v.check(
+    (body) => body.do === "dismiss" || body.reason === undefined,
+    "Expected reason only with dismiss",
+  ),
+);
+
+const nullableText = v.nullable(v.string());
+const number = v.number();
+const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
+  id: v.string(),
+  nodeId: v.string(),
+  do: v.picklist(ACTIONS),
+  startedAt: number,
+  matched: number,
+  isOver: v.boolean(),
+  done: number,
+  skipped: number,
+  refused: number,
+  refusal: nullableText,
+  completed: number,
+  running: number,
+  failedAgain: number,
+});
+const REASONS = ["failed", "definition", "blocked", "paused", "retrying", "schedule"] as const;
+const causeAnswer = v.object({
+  id: v.string(),
+  workflowName: nullableText,
+  step: nullableText,
+  error: nullableText,
+  reason: v.nullable(v.picklist(REASONS)),
+  count: number,
+  parents: number,
+  firstFailedAt: v.nullable(number),
+  lastFailedAt: v.nullable(number),
+  newestWorkflowId: nullableText,
+});
+const causesAnswer: v.GenericSchema<CausesAnswer> = v.object({
+  asOf: asOfSchema,
+  causes: v.pipe(v.array(causeAnswer), v.readonly()),
+  bulk: v.pipe(v.array(bulkAnswer), v.readonly()),
+});
+
+type Call = RouteCall<unknown, unknown>;
+
+/** The routes of causes and bulk operations. */
+export const causeRoutes: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/causes",
+    role: "read",
+    summary: "Groups the runs that need attention by cause, the largest first",
+    query: { consistency },
+    answers: { 200: causesAnswer },
+    handle: async ({ node, causes, bulk, view }) => {
+      const all = (await causes.all(node, view.areHidden)).map(({ answer }) => answer);
+      const newest = bulk.list().slice(0, REPORTS_MAX);
+      const checked = await Promise.all(newest.map((one) => one.check(node, view.areHidden)));
+      const asOf = node.asOf();
+      const reports = checked.map(({ answer }) => answer);
+      const recent = reports.filter(({ startedAt }) => startedAt > asOf.time - DAY_MS);
+      return { status: 200, body: { asOf, causes: all, bulk: recent } };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/bulk",
+    role: "operate",
+    summary: "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause",
+    idempotencyKey: "Id of the request: a repeat within 5 minutes changes no run a second time",
+    body: bulkBody,
+    answers: { 202: bulkAnswer },
+    handle: async (call) => {
+      const { node, view, body, caller } = call;
+      if (body.do === "delete" && caller.role !== "admin") {
+        throw new RoleTooLowError({ neededRole: "admin", role: caller.role });
+      }
+      if (body.reason) assertWellFormed(body.reason, "reason");
+      checkCauseVisible(call, body.filter.cause);
+      const operation = await call.bulk.start(call);
+      return { status: 202, body: (await operation.check(node, view.areHidden)).answer };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/bulk/{bulkId}",
+    role: "read",
+    summary: "Reports the progress of a bulk operation of this node, and what became of its runs",
+    answers: { 200: bulkAnswer },
+    handle: async (call) => {
+      const operation = findOperation(call, call.path["bulkId"] ?? "");
+      return { status: 200, body: (await operation.check(call.node, call.view.areHidden)).answer };
+    },
+  }),
+];
+
+/** @throws {RequestRefusedError} if the runs of a cause would reveal an error that is hidden from the caller. */
+export function checkCauseVisible({ view, caller }: Call, id: string): void {
+  if (!view.areHidden || !id.includes("-")) return;
+  const expected = "a caller who may see values, because this cause id depends on an error";
+  throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
+}
+
+/** Parameters of `GET /runs` that select the runs of a cause, or those that failed again after a bulk operation. */
+interface GroupQuery {
+  readonly cause: string | undefined;
+  readonly failedAgain: string | undefined;
+  readonly limit: number;
+  readonly cursor?: string | undefined;
+}
+
+/** One page of such runs. */
+export interface GroupPage {
+  readonly runs: readonly ListedName[];
+  readonly nextCursor: string | null;
+  readonly machineTime: number;
+}
+
+/** Returns one page of these runs, newest first; null if the query selects neither. @throws {InvalidArgumentError} with other filters. */
+export async function groupPage(
+  call: Call,
+  { cause, failedAgain, limit, cursor }: GroupQuery,
+): Promise<GroupPage | null> {
+  const filter = cause ?? failedAgain;
+  if (filter === undefined) return null;
+  const { node, view, request } = call;
+  const paging = /^(limit|cursor|shape|consistency|values|requestId)$/;
+  const filters = [...new URL(request.url).searchParams.keys()].filter((one) => !paging.test(one));
+  if (filters.length > 1) {
+    const field = `${cause === undefined ? "failedAgain" : "cause"} in the query`;
+    throw new InvalidArgumentError({ field, expected: "the only filter", found: filters.join() });
+  }
+  const machineTime = node.asOf().time;
+  // A link from a caller who sees values leads the others to all errors of the step.
+  const id = view.areHidden ? cause?.split("-")[0] : cause;
+  const all =
+    id === undefined
+      ? (await findOperation(call, filter).check(node, view.areHidden)).failed
+      : await call.causes.runsOf(node, id, view.areHidden);
+  const above = cursor === undefined ? null : runAt(decodeCursor(cursor, filter));
+  const below = above === null ? all : all.filter((run) => newestFirst(above, run) < 0);
+  const runs = await firstOf(node, below, limit, newestFirst);
+  const last = below.length > limit ? runs.at(-1) : undefined;
+  const nextCursor = last === undefined ? null : encodeCursor(runPosition(last), filter);
+  return { runs, nextCursor, machineTime };
+}
+
+function newestFirst(one: ListedName, other: ListedName): number {
+  return other.startedAt - one.startedAt || compareUtf8(other.workflowId, one.workflowId);
+}
+
+function findOperation({ bulk, node }: Call, id: string): BulkOperation {
+  const operation = bulk.get(id);
+  if (operation !== undefined) return operation;
+  const expected = `a bulk operation that node ${node.core.nodeId} has run since it started`;
+  throw new RequestRefusedError({ status: 404, expected, found: JSON.stringify(id.slice(0, 20)) });
+}

@@ -1,0 +1,224 @@
+/**
+ * Previews of forks: the completed steps that would run again, in the runs and in their children.
+ * A preview uses the plan of the real fork, and changes nothing.
+ */
+import * as v from "valibot";
+import type { ForkRequest } from "../../api/service.ts";
+import { ForkRefusedError, RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { decodeInput } from "../../http/values.ts";
+import type { RunView } from "../../machine/machine.ts";
+import { assertWellFormed } from "../../model/base/names.ts";
+import { isChildKey } from "../../model/base/operation-key.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { ForkPreviewAnswer, RepeatedStep } from "../../view/fork-preview.ts";
+import { operationName, rowName } from "../../view/operation-name.ts";
+import { runSelection } from "../base/query-schemas.ts";
+import type { ServedNode } from "../base/served-node.ts";
+import { isLeftToParent } from "./bulk-operations.ts";
+import { causeId, checkCauseVisible } from "./causes.ts";
+import { type Route, route } from "./route.ts";
+import { forkBody } from "./run-changes.ts";
+import { Children, parentOf } from "./run-family.ts";
+import { targetOf } from "./run-reads.ts";
+
+/** A preview reads at most this many histories, and lists at most this many names. */
+const RUNS_MAX = 1000;
+const NAMES_MAX = 100;
+const DEFAULT_FORK: ForkRequest = {
+  from: null,
+  workflowId: null,
+  workflowVersion: null,
+  input: null,
+  keepSignals: true,
+  queued: false,
+  children: "resume",
+};
+/** Repeats what a child that starts over repeats. Under another id, it is allowed for any run. */
+const FORK_FROM_START: ForkRequest = {
+  ...DEFAULT_FORK,
+  from: 0,
+  workflowId: "",
+  keepSignals: false,
+  children: "restart",
+};
+
+const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
+  runs: v.number(),
+  repeated: v.pipe(
+    v.array(
+      v.object({ workflowName: v.string(), kind: v.string(), name: v.string(), count: v.number() }),
+    ),
+    v.readonly(),
+  ),
+  isComplete: v.boolean(),
+  refused: v.number(),
+  refusal: v.nullable(v.string()),
+});
+const runName = v.strictObject({
+  workflowId: v.string(),
+  runNumber: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
+});
+const manyBody = v.pipe(
+  v.strictObject({
+    cause: v.optional(causeId),
+    runs: v.optional(v.array(runName)),
+    children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+  }),
+  v.check(
+    ({ cause, runs }) => (cause === undefined) !== (runs === undefined),
+    "Expected either cause or runs",
+  ),
+);
+
+/** The routes that preview forks. */
+export const forkPreviewRoutes: readonly Route[] = [
+  route({
+    method: "POST",
+    path: "/runs/{id}/fork/preview",
+    role: "read",
+    summary: "Names the completed steps that a fork would run again, and starts nothing",
+    query: runSelection,
+    body: forkBody,
+    answers: { 200: previewAnswer },
+    handle: async (call) => {
+      const { node, client, body, view } = call;
+      const input = decodeInput(body.input, "input", view.isExact);
+      const { request } = await client.runAt(targetOf(call)).checkedFork({ ...body, input });
+      const preview = new Preview(node);
+      await preview.add(await node.find(targetOf(call)), request);
+      return { status: 200, body: { runs: 1, ...preview.found(), refused: 0, refusal: null } };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/forks/preview",
+    role: "read",
+    summary: "Previews the forks of all runs of a cause, or of a list of runs",
+    body: manyBody,
+    answers: { 200: previewAnswer },
+    handle: async (call) => {
+      const { node, view, abortSignal } = call;
+      const { cause, runs: listed = [], children = "restart" } = call.body;
+      if (cause !== undefined) checkCauseVisible(call, cause);
+      for (const { workflowId } of listed) assertWellFormed(workflowId, "runs: workflowId");
+      const names =
+        cause === undefined ? listed : await call.causes.runsOf(node, cause, view.areHidden);
+      const { calls, reader } = node.core.group;
+      await calls.readMachine(node.bounds(), () => null);
+      const preview = new Preview(node);
+      const counts = { runs: 0, refused: 0, refusal: null as string | null };
+      for (const name of names) {
+        await node.pause();
+        abortSignal.throwIfAborted();
+        const isSkipped =
+          cause !== undefined &&
+          (reader.findRun(name.workflowId, name.runNumber)?.status !== "failed" ||
+            isLeftToParent(node, name));
+        if (isSkipped) continue;
+        if (!preview.hasCapacity()) break;
+        counts.runs += 1;
+        await preview.add(name, { ...DEFAULT_FORK, children }).catch((error: unknown) => {
+          if (!(error instanceof RaftworkError) || error.retryable) throw error;
+          counts.refused += 1;
+          counts.refusal ??= view.areHidden ? error.code : error.message;
+        });
+      }
+      return { status: 200, body: { ...counts, ...preview.found() } };
+    },
+  }),
+];
+
+/** Collects what forks would repeat. */
+class Preview {
+  readonly #node: ServedNode;
+  readonly #repeated = new Map<string, RepeatedStep>();
+  /** A child may be listed beside its parent, and is forked once. */
+  readonly #visited = new Set<string>();
+  #isComplete = true;
+
+  constructor(node: ServedNode) {
+    this.#node = node;
+  }
+
+  found(): Pick<ForkPreviewAnswer, "repeated" | "isComplete"> {
+    return { repeated: [...this.#repeated.values()], isComplete: this.#isComplete };
+  }
+
+  /** Call it before each run. False means that the run is left out, so the preview is incomplete. */
+  hasCapacity(): boolean {
+    if (this.#visited.size < RUNS_MAX) return true;
+    this.#isComplete = false;
+    return false;
+  }
+
+  /** Adds the fork of a run. Throws what that fork would throw. */
+  async add({ workflowId, runNumber }: RunName, request: ForkRequest): Promise<void> {
+    const node = this.#node;
+    const { calls, reader } = node.core.group;
+    const id = `${runNumber} ${workflowId}`;
+    if (this.#visited.has(id)) return;
+    this.#visited.add(id);
+    const run = reader.findRun(workflowId, runNumber);
+    if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
+    const { repeated, openChildren } = await calls.previewFork(run, request);
+    for (const key of repeated) this.#count(run, key);
+    const restarted = new Set(repeated.filter(isChildKey));
+    if (restarted.size + openChildren.length === 0) return;
+    const family = new Children(node);
+    for await (const events of node.events(run, 0, run.historyLength)) events.forEach(family.visit);
+    for (const key of [...restarted, ...openChildren]) {
+      if (!this.hasCapacity()) return;
+      await node.pause();
+      const child = await family.find(run, key);
+      if (child === undefined) {
+        this.#isComplete = false;
+        continue;
+      }
+      // An open child is adopted as it is now (machine/adoption.ts).
+      const latest = reader.findRun(child.workflowId);
+      if (latest === undefined) this.#isComplete = false;
+      const newest = latest && parentOf(node, latest)?.key === key ? latest : child;
+      const { status } = newest;
+      if (restarted.has(key)) await this.#addRestart(newest, family.firstRunNumber(key));
+      else if (request.children === "resume") {
+        if (status !== "running" && status !== "completed")
+          await this.#addChild(newest, DEFAULT_FORK);
+      } else if (status === "terminated" || status === "cancelled") {
+        this.#count(run, key);
+        await this.#addRestart(newest, family.firstRunNumber(key));
+      }
+    }
+  }
+
+  /** Adds a child that starts over: its last run, and the runs that this one continues. */
+  async #addRestart(last: RunView, firstRunNumber: number): Promise<void> {
+    const { workflowId } = last;
+    const runs = [last];
+    for (let number = last.runNumber - 1; number >= firstRunNumber; number -= 1) {
+      await this.#node.pause();
+      const run = this.#node.core.group.reader.findRun(workflowId, number);
+      if (run === undefined) this.#isComplete = false;
+      if (run === undefined || runs.length > RUNS_MAX) break;
+      if (run.status === "continuedAsNew") runs.unshift(run);
+      // A fork has the steps of its source in its own history.
+      else if (run.forkedTo?.workflowId !== workflowId) break;
+    }
+    for (const run of runs) if (this.hasCapacity()) await this.#addChild(run, FORK_FROM_START);
+  }
+
+  /** A child whose fork is refused repeats nothing: its parent receives its error. */
+  async #addChild(child: RunView, request: ForkRequest): Promise<void> {
+    await this.add(child, request).catch((error: unknown) => {
+      if (!(error instanceof ForkRefusedError)) throw error;
+    });
+  }
+
+  #count({ workflowName }: RunView, key: string): void {
+    const operation = operationName(key);
+    const step = { workflowName, kind: operation.kind, name: rowName(operation) };
+    const id = JSON.stringify(step);
+    const count = (this.#repeated.get(id)?.count ?? 0) + 1;
+    if (count === 1 && this.#repeated.size === NAMES_MAX) this.#isComplete = false;
+    else this.#repeated.set(id, { ...step, count });
+  }
+}

@@ -1,0 +1,102 @@
+/** A route is one row of the table from which the server serves, validates and documents the API: method, path, role, schemas and handler. */
+
+import type * as v from "valibot";
+import type { Role } from "../../http/answers.ts";
+import type { ValueView } from "../../http/values.ts";
+import type { RunClient } from "../../runtime/run-client.ts";
+import type { Access, Caller, RequestBindings } from "../access/access.ts";
+import type { CheckedOptions } from "../access/serve-options.ts";
+import type { ServedNode } from "../base/served-node.ts";
+import type { ChangeFeed } from "../reads/changes.ts";
+import type { Causes } from "../stats/causes.ts";
+import type { Figures } from "../stats/figures.ts";
+import type { BulkOperations } from "./bulk-operations.ts";
+
+/** A request that is being handled. */
+export interface RequestContext {
+  readonly request: Request;
+  readonly env: RequestBindings;
+  readonly caller: Caller;
+  /** The affected run or node, once known; for the audit log. */
+  readonly about: { workflowId: string | null; nodeId?: string };
+}
+
+/** Dependencies shared by all routes. */
+export interface RouteParts {
+  readonly node: ServedNode;
+  readonly access: Access;
+  readonly changes: ChangeFeed;
+  readonly figures: Figures;
+  readonly causes: Causes;
+  readonly bulk: BulkOperations;
+  /** Path prefix of the server; `/` for none. */
+  readonly basePath: string;
+  readonly editor: CheckedOptions["editor"];
+}
+
+/** A validated request. */
+export interface RouteCall<Query, Body> extends RouteParts {
+  readonly caller: Caller;
+  /** The runtime. Its calls carry the id of the request, if that has one. */
+  readonly client: RunClient;
+  /** Decoded path parameters by name. */
+  readonly path: Readonly<Record<string, string>>;
+  readonly query: Query;
+  readonly body: Body;
+  readonly request: Request;
+  /** Aborted when the caller disconnects or loses its role, or the server closes. */
+  readonly abortSignal: AbortSignal;
+  /** The socket of the request, if there is one. */
+  readonly env: RequestBindings;
+  readonly view: ValueView;
+  /** The header `idempotency-key` or the parameter `requestId`; null without either. */
+  readonly idempotencyKey: string | null;
+  /** The id that `client` gives its calls; null if it makes a new one for each. */
+  readonly requestId: Uint8Array | null;
+  /** Writes an audit line for one of several runs that the request changes. */
+  readonly auditRun: (workflowId: string, outcome: string) => void;
+}
+
+/** Result of a handler. Without `body`, the response is empty. A Response is sent unchanged. */
+export type RouteAnswer<Answer> =
+  | { readonly status: number; readonly body?: Answer | undefined }
+  | Response;
+
+/** Schemas of the query parameters. A repeated parameter is a list. */
+export type QueryEntries = Readonly<
+  Record<string, v.GenericSchema<string | string[] | undefined, unknown>>
+>;
+
+/** The usual `idempotencyKey` of a route. */
+export const ONCE =
+  "Id of the request: a repeat within 5 minutes has no effect and gets the first response";
+
+/** A route with its specific types. */
+export interface TypedRoute<Query extends QueryEntries, Body, Answer> {
+  readonly method: "GET" | "POST" | "DELETE";
+  /** Relative to `/api/v1`, with parameters in braces: `/runs/{id}`. */
+  readonly path: string;
+  /** Minimum role; null if the route needs no authentication. */
+  readonly role: Role | null;
+  /** One line for the OpenAPI document. */
+  readonly summary: string;
+  /** Meaning of the header `idempotency-key`, for the document; absent if the route does not deduplicate requests. */
+  readonly idempotencyKey?: string | undefined;
+  readonly query?: Query | undefined;
+  readonly body?: v.GenericSchema<unknown, Body> | undefined;
+  /** Response schemas by status; null for a response without a body. */
+  readonly answers: Readonly<Record<number, v.GenericSchema<Answer> | null>>;
+  handle(
+    call: RouteCall<{ readonly [K in keyof Query]: v.InferOutput<Query[K]> }, Body>,
+  ): Promise<RouteAnswer<Answer>> | RouteAnswer<Answer>;
+}
+
+/** A route with its types erased. */
+export type Route = TypedRoute<QueryEntries, never, unknown>;
+
+/** Type-checks a route and erases its types. */
+export function route<Query extends QueryEntries, Body, Answer>(
+  typed: TypedRoute<Query, Body, Answer>,
+): Route {
+  return typed as unknown as Route;
+}

@@ -1,0 +1,46 @@
+/** The table of all routes under `/api/v1`. */
+import * as v from "valibot";
+import { apiDocument } from "./api-document.ts";
+import { approvalRoutes } from "./approvals.ts";
+import { backupRoute } from "./backup.ts";
+import { causeRoutes } from "./causes.ts";
+import { clusterCalls, clusterReads } from "./cluster.ts";
+import { forkPreviewRoutes } from "./fork-preview.ts";
+import { promiseRoutes } from "./promises.ts";
+import { queueCalls } from "./queues.ts";
+import { type Route, route } from "./route.ts";
+import { runCalls } from "./run-changes.ts";
+import { runReads } from "./run-reads.ts";
+import { scheduleRoutes } from "./schedules.ts";
+import { sessionRoutes } from "./sessions.ts";
+import { streamReads } from "./streams.ts";
+
+let cachedDocument: ReturnType<typeof apiDocument> | null = null;
+
+/** All API routes. */
+export const ROUTES: readonly Route[] = [
+  ...runReads,
+  ...streamReads,
+  ...runCalls,
+  ...promiseRoutes,
+  ...forkPreviewRoutes,
+  ...approvalRoutes,
+  ...causeRoutes,
+  ...scheduleRoutes,
+  ...clusterReads,
+  ...clusterCalls,
+  backupRoute,
+  ...queueCalls,
+  ...sessionRoutes,
+  route({
+    method: "GET",
+    path: "/openapi.json",
+    role: "metrics",
+    summary: "Returns this OpenAPI document",
+    answers: { 200: v.looseObject({ openapi: v.string() }) },
+    handle: async () => {
+      cachedDocument ??= apiDocument(ROUTES);
+      return { status: 200, body: await cachedDocument };
+    },
+  }),
+];

@@ -1,0 +1,343 @@
+/** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
+import * as v from "valibot";
+import type { RunSummary } from "../../api/description.ts";
+import type { CallOptions, StartOptions } from "../../api/run.ts";
+import type { RunHandle, UpdateHandle } from "../../api/run-handle.ts";
+import { withValidated } from "../../api/standard-schema.ts";
+import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
+import type {
+  ForkRunRequest,
+  MessageAnswer,
+  MessageBody,
+  ReasonBody,
+  SignalBody,
+  StartedAnswer,
+  StartRunRequest,
+} from "../../http/answers.ts";
+import { RequestRefusedError } from "../../http/errors.ts";
+import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
+import { messageAnswer, startedAnswer, value } from "../base/answer-schemas.ts";
+import { consistency, runSelection as query, wait } from "../base/query-schemas.ts";
+import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
+import { type RunSelection, targetOf } from "./run-reads.ts";
+
+const duration = v.union([v.number(), v.string()]);
+const valuesByName = v.record(v.string(), value);
+const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
+
+const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
+  workflow: v.string(),
+  version: v.optional(v.number()),
+  workflowId: v.optional(v.string()),
+  input: v.optional(value),
+  ifRunning: v.optional(v.picklist(["useExisting", "fail", "terminateExisting"])),
+  ifClosed: v.optional(v.picklist(["useExisting", "startNew", "startNewIfFailed", "fail"])),
+  runTimeout: v.optional(duration),
+  startDelay: v.optional(duration),
+  queueKey: v.optional(v.string()),
+  priority: v.optional(v.number()),
+  debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
+  attributes: v.optional(valuesByName),
+  memo: v.optional(valuesByName),
+  metadata: v.optional(v.record(v.string(), v.string())),
+  signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
+});
+const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
+const messageBody: v.GenericSchema<unknown, MessageBody> = v.strictObject({
+  input: v.optional(value),
+});
+const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
+  reason: v.optional(v.string()),
+});
+const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
+const rerunBody: v.GenericSchema<unknown, { readonly version?: number | undefined }> =
+  v.strictObject({ version: v.optional(v.number()) });
+/** Options of a fork. */
+export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
+  from: v.optional(v.union([v.string(), v.number()])),
+  workflowId: v.optional(v.string()),
+  version: v.optional(v.number()),
+  input: v.optional(value),
+  keepSignals: v.optional(v.boolean()),
+  queued: v.optional(v.boolean()),
+  children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+});
+
+type RunCall<Body> = RouteCall<RunSelection, Body>;
+
+/** The routes that start, change or query runs. */
+export const runCalls: readonly Route[] = [
+  route({
+    method: "POST",
+    path: "/runs",
+    role: "operate",
+    summary: "Starts a run, or returns the existing run with the same workflow id",
+    idempotencyKey: `${ONCE}. It is also the workflow id, unless the body has one`,
+    body: startRun,
+    answers: { 200: startedAnswer, 201: startedAnswer },
+    handle: start,
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/signals/{name}",
+    role: "operate",
+    summary: "Sends a signal; the header idempotency-key is its id",
+    idempotencyKey: "Id of the signal: a repeated one is delivered once",
+    query,
+    body: signalBody,
+    answers: { 204: null },
+    handle: async (call) => {
+      const { node, path, body, view, request } = call;
+      const signalId = body.signalId ?? request.headers.get("idempotency-key") ?? undefined;
+      const payload = decodeInput(body.payload, "payload", view.isExact);
+      const run = runOf(call);
+      // The run may have been started through another node. Its schemas apply only once this node knows it.
+      if (node.core.group.calls.workflowOf(targetOf(call)) === undefined) await findRun(call);
+      return done(run.signal(path["name"] ?? "", payload, { signalId }));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/updates/{name}",
+    role: "operate",
+    summary: "Sends an update and waits for its result, at most for `wait` if that is set",
+    idempotencyKey: "Id of the update: a repeated one returns the first result",
+    query: { ...query, wait },
+    body: v.strictObject({ input: v.optional(value), updateId: v.optional(v.string()) }),
+    answers: { 200: messageAnswer, 202: messageAnswer },
+    handle: async (call) => {
+      const { path, body, view, request } = call;
+      const updateId = body.updateId ?? request.headers.get("idempotency-key") ?? undefined;
+      const input = decodeInput(body.input, "input", view.isExact);
+      const update = await runOf(call).startUpdate(path["name"] ?? "", { input, updateId });
+      if (call.query.wait === 0) return { status: 202, body: { updateId: update.updateId } };
+      return updateResult(update, call.query.wait, call);
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/runs/{id}/updates/{name}/{updateId}",
+    role: "read",
+    summary: "Returns the result of an update, waiting up to `wait` for it, by default 10 s",
+    query: { wait },
+    answers: { 200: messageAnswer, 202: messageAnswer },
+    handle: (call) => {
+      const { id = "", name = "", updateId = "" } = call.path;
+      const run = call.client.runAt({ workflowId: id, runNumber: null });
+      return updateResult(run.getUpdate(name, updateId), call.query.wait ?? 10_000, call);
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/queries/{name}",
+    role: "read",
+    summary: "Sends a query and returns its result",
+    query: { ...query, consistency },
+    body: messageBody,
+    answers: { 200: messageAnswer },
+    handle: async (call) => {
+      const { path, body, view } = call;
+      const input = decodeInput(body.input, "input", view.isExact);
+      const answer = await runOf(call).queryWith(call.query, path["name"] ?? "", input);
+      return { status: 200, body: answerBody(answer, view) };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/cancel",
+    role: "operate",
+    summary: "Requests cancellation of a run",
+    idempotencyKey: ONCE,
+    query,
+    body: reasonBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).cancel(call.body)),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/terminate",
+    role: "operate",
+    summary: "Terminates a run immediately, without cleanup",
+    idempotencyKey: ONCE,
+    query,
+    body: reasonBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).terminate(call.body)),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/pause",
+    role: "operate",
+    summary: "Pauses a run",
+    idempotencyKey: ONCE,
+    query,
+    body: reasonBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).pause(call.body)),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/resume",
+    role: "operate",
+    summary: "Resumes a paused run",
+    idempotencyKey: ONCE,
+    query,
+    body: noBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).resume()),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/retry",
+    role: "operate",
+    summary:
+      "Immediately retries a run's waiting steps, or the run itself if it is blocked on this node",
+    idempotencyKey: ONCE,
+    query,
+    body: noBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).retry()),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/dismiss",
+    role: "operate",
+    summary: "Marks a failed run as needing no attention, and keeps it",
+    idempotencyKey: ONCE,
+    query,
+    body: reasonBody,
+    answers: { 204: null },
+    handle: async (call) => done(runOf(call).dismiss(call.body)),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/delete",
+    role: "admin",
+    summary: "Deletes an ended run; without `run`, all runs of the workflow id",
+    idempotencyKey: ONCE,
+    query,
+    body: v.strictObject({
+      children: v.optional(v.boolean()),
+      startedBefore: v.optional(v.number()),
+    }),
+    answers: { 204: null },
+    handle: async (call) => {
+      const { children, startedBefore } = call.body;
+      if (startedBefore !== undefined && ((await findRun(call))?.startedAt ?? 0) >= startedBefore) {
+        const expected = "the run that was confirmed";
+        throw new RequestRefusedError({ status: 409, expected, found: "a newer run with its id" });
+      }
+      return done(runOf(call).delete({ children }));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/rerun",
+    role: "operate",
+    summary: "Starts an ended run again with the same id, input and options",
+    idempotencyKey: ONCE,
+    query,
+    body: rerunBody,
+    answers: { 201: startedAnswer },
+    handle: async (call) => {
+      const { version } = call.body;
+      return started(await runOf(call).fork({ from: 0, keepSignals: false, version }));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/fork",
+    role: "operate",
+    summary: "Starts a new run from a point in another run's history, by default its failure",
+    idempotencyKey: ONCE,
+    query,
+    body: forkBody,
+    answers: { 201: startedAnswer },
+    handle: async (call) => {
+      const { input, ...choices } = call.body;
+      const decoded = decodeInput(input, "input", call.view.isExact);
+      return started(await runOf(call).fork({ ...choices, input: decoded }));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/workflows/{name}/validate",
+    role: "read",
+    summary: "Checks that the newest version of a workflow accepts an input, and starts nothing",
+    body: messageBody,
+    answers: { 204: null },
+    handle: async ({ client, path, body, view }) => {
+      const decoded = decodeInput(body.input, "input", view.isExact);
+      const { workflow, input } = await client.newestOf(path["name"] ?? "", decoded);
+      await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+      return { status: 204 };
+    },
+  }),
+];
+
+async function start(
+  call: RouteCall<unknown, StartRunRequest>,
+): Promise<RouteAnswer<StartedAnswer>> {
+  const { workflow, input, attributes, memo, signal, ...choices } = call.body;
+  const decoded = (field: string, sent: typeof input): unknown =>
+    decodeInput(sent, field, call.view.isExact);
+  const key = call.request.headers.get("idempotency-key") ?? undefined;
+  const options = {
+    workflowId: key,
+    ...(choices as StartOptions & CallOptions),
+    attributes: decoded("attributes", attributes) as StartOptions["attributes"],
+    memo: decoded("memo", memo) as StartOptions["memo"],
+    signal: signal && { ...signal, payload: decoded("signal.payload", signal.payload) },
+  };
+  // With the default policies, a key that is the workflow id deduplicates as such: a repeat finds the run, and gets 200.
+  const isPlain =
+    (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal) === undefined;
+  const client = key !== undefined && isPlain ? call.node.runtime : call.client;
+  const run = await client.startWorkflow(workflow, decoded("input", input), options);
+  const { workflowId, runNumber, started } = run;
+  return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
+}
+
+/** Waits for the result of an update; without `waitMs`, until there is one. */
+async function updateResult(
+  update: UpdateHandle,
+  waitMs: number | undefined,
+  { node, view, abortSignal }: RouteCall<unknown, unknown>,
+): Promise<RouteAnswer<MessageAnswer>> {
+  const timeout = waitMs === undefined ? undefined : node.allowedWait(waitMs);
+  try {
+    const answer = await update.result({ timeout, abortSignal });
+    return { status: 200, body: answerBody(answer, view) };
+  } catch (error) {
+    if (!(error instanceof WaitTimeoutError)) throw error;
+    return { status: 202, body: { updateId: update.updateId } };
+  }
+}
+
+function started({ workflowId, runNumber }: RunHandle): {
+  readonly status: 201;
+  readonly body: StartedAnswer;
+} {
+  return { status: 201, body: { workflowId, runNumber: runNumber ?? 0, started: true } };
+}
+
+function runOf(call: RunCall<unknown>): RunHandle {
+  return call.client.runAt(targetOf(call));
+}
+
+function findRun(call: RunCall<unknown>): Promise<RunSummary | null> {
+  return call.node.find(targetOf(call)).catch((error: unknown) => {
+    if (error instanceof WorkflowNotFoundError) return null;
+    throw error;
+  });
+}
+
+async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {
+  await call;
+  return { status: 204 };
+}
+
+function answerBody(answer: unknown, view: ValueView): MessageAnswer {
+  if (answer === undefined) return {};
+  return view.areHidden ? { isHidden: true } : { value: shownValue(answer, view) };
+}

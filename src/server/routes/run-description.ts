@@ -1,0 +1,171 @@
+/** Builds the answer of `GET /runs/{id}`. */
+import type { JsonObject } from "../../api/description.ts";
+import type { RunTarget } from "../../api/service.ts";
+import { WorkflowNotFoundError } from "../../errors/index.ts";
+import type {
+  ChildAnswer,
+  PendingOperationAnswer,
+  RunAnswer,
+  StreamSummary,
+} from "../../http/answers.ts";
+import { shownPayload, shownPayloads, shownValues } from "../../http/values.ts";
+import type { RunView } from "../../machine/machine.ts";
+import { streamsOf } from "../../machine/streams.ts";
+import { APPROVALS_VARIABLE, GRAPH_VENDOR } from "../../model/base/names.ts";
+import { parseOperationKey } from "../../model/base/operation-key.ts";
+import type { Failure } from "../../model/commands/command.ts";
+import { STREAM_CODEC, streamKey } from "../../model/commands/stream-commands.ts";
+import { failureOf } from "../../model/failure.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import { readValue } from "../../model/state/state-rows.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
+import type { ServedNode } from "../base/served-node.ts";
+import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "../reads/questions.ts";
+import { failureInEvent, stackOf } from "../reads/stacks.ts";
+import type { RouteCall } from "./route.ts";
+import { ancestorsOf, Children, failedBelow } from "./run-family.ts";
+import { runRow } from "./run-lists.ts";
+
+/** How long a node may take to report its steps, in ms. */
+const REPORT_MS = 1000;
+/** A step has a usual duration after this many attempts. */
+const USUAL_AFTER_ATTEMPTS = 3;
+const STREAMS_MAX = 100;
+
+type Call = RouteCall<{ valueBytesMax?: number | undefined; shape: boolean }, unknown>;
+
+/** Describes a run. @throws {WorkflowNotFoundError} */
+export async function describeRun(call: Call, target: RunTarget): Promise<RunAnswer> {
+  const { node, view } = call;
+  const { valueBytesMax } = call.query;
+  const family = new Children(node);
+  const described = await node.describe(target, family.visit);
+  const { summary, pendingOperations, variables, attributes, memo, ...others } = described;
+  const { reader } = node.core.group;
+  const run = reader.state.machine.findRun(summary.workflowId, summary.runNumber);
+  if (run === undefined) throw new WorkflowNotFoundError(target);
+  const status = { ...summary, pendingOperations };
+  const failure = currentFailure(node, run, status);
+  const { values, previews } = shownPayloads(variables, valueBytesMax, view);
+  const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
+    payload === null ? {} : shownValues(decodeWithoutTypes(payload, field) as JsonObject, view);
+  const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
+  const asOf = node.asOf();
+  const waitMs = reader.waitMs(summary, asOf.time);
+  const known = {
+    asOf,
+    waitMs,
+    executionMs: Math.max(0, (summary.closedAt ?? asOf.time) - summary.startedAt - waitMs),
+    variables: values,
+    ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),
+    attributes: objectOf(attributes, "attributes"),
+    memo: objectOf(memo, "memo"),
+    areValuesHidden: view.areHidden,
+    leaderNodeId: summary.leaderNodeId,
+    isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
+    ...others,
+    metadata: view.areHidden ? {} : others.metadata,
+    stack: view.areHidden ? [] : stackOf(failure, call.editor),
+    ...ancestorsOf(node, run),
+    failedBecauseOf: summary.status === "failed" ? failedBelow(node, run, failure) : null,
+    streams: streamsOfRun(node, run),
+  };
+  const { children, childCount } = await family.describe(run);
+  const pending = await withProgress(call, status);
+  const row = runRow(node, { ...summary, pendingOperations: pending }, asOf.time);
+  const answer = {
+    ...row,
+    pendingOperations: pending,
+    ...known,
+    children: await withShapes(call, await new ApprovalSearch(node, view).addTo(children)),
+    childCount,
+    ...(await messagesOfRun(node, status)),
+  };
+  return withApprovals(answer, approvalsIn(variables.get(APPROVALS_VARIABLE), view), asOf.time);
+}
+
+/** Returns the newest streams of a run, oldest first. */
+export function streamsOfRun(
+  node: ServedNode,
+  { workflowId, runNumber }: RunName,
+): StreamSummary[] {
+  const { machine, overlay } = node.core.group.reader.state;
+  const run = machine.findRun(workflowId, runNumber);
+  const streams: StreamSummary[] = [];
+  if (run === undefined) return streams;
+  for (
+    let name = streamsOf(overlay, run)?.lastStream ?? "";
+    name !== "" && streams.length < STREAMS_MAX;
+  ) {
+    const stream = readValue(overlay, streamKey(run, name), STREAM_CODEC.decode);
+    if (stream !== undefined) streams.unshift({ name, length: stream.length });
+    name = stream?.previous ?? "";
+  }
+  return streams;
+}
+
+/** Returns the failure that ended or blocks a run, or the last one of its most often failed step. */
+function currentFailure(node: ServedNode, run: RunView, summary: RunStatusSummary): Failure | null {
+  const { reader } = node.core.group;
+  if (summary.status === "failed") return failureInEvent(reader.lastCommand(run));
+  const blockedBy = summary.waitingFor === "blocked" ? reader.blockedBy(run) : null;
+  if (blockedBy !== null) return failureOf(blockedBy);
+  const [worst] = summary.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
+  return worst === undefined
+    ? null
+    : (reader.state.machine.operation(run, worst.key)?.lastFailure ?? null);
+}
+
+/** Reads one child at a time, so that other work can run between them. */
+async function withShapes(
+  { node, query, figures }: Call,
+  children: ChildAnswer[],
+): Promise<ChildAnswer[]> {
+  if (!query.shape) return children;
+  const all: ChildAnswer[] = [];
+  for (const child of children) {
+    all.push({ ...child, shape: await figures.shapes.of(child) });
+    await node.pause();
+  }
+  return all;
+}
+
+/** Adds what the steps are doing. The log does not have that, so the leader is asked, and then the workers that it names. */
+async function withProgress(
+  { node, view, figures }: Call,
+  run: RunStatusSummary,
+): Promise<readonly PendingOperationAnswer[]> {
+  const { workflowId, runNumber, pendingOperations, leaderNodeId } = run;
+  if (leaderNodeId === null || !pendingOperations.some(({ kind }) => kind === "step"))
+    return pendingOperations;
+  const { group } = node.core;
+  const steps = figures
+    .stepsOf(run.workflowName)
+    .filter(({ attempts }) => attempts >= USUAL_AFTER_ATTEMPTS);
+  const progress = new Map<string, Partial<PendingOperationAnswer>>();
+  const queryNode = async (nodeId: string): Promise<readonly number[]> => {
+    const report = await group.calls.queries.stepsOf(nodeId, { workflowId, runNumber }, REPORT_MS);
+    const now = group.machineTimeNow();
+    for (const key of report?.waiting ?? []) progress.set(key, { startedAt: null });
+    for (const { key, tookMs, heartbeat } of report?.running ?? []) {
+      const usual = steps.find(({ name }) => name === parseOperationKey(key).name);
+      progress.set(key, {
+        startedAt: now - tookMs,
+        nodeId,
+        lastHeartbeatAt: heartbeat === null ? undefined : now - heartbeat.ageMs,
+        lastHeartbeat: heartbeat?.details ? shownPayload(heartbeat.details, view) : undefined,
+        usualMs: usual && Math.round(usual.totalMs / usual.attempts),
+      });
+    }
+    return report?.workers ?? [];
+  };
+  const workers = await queryNode(leaderNodeId);
+  const others = group
+    .members()
+    .members.filter(
+      ({ replicaId, nodeId }) => workers.includes(replicaId) && nodeId !== leaderNodeId,
+    );
+  await Promise.all(others.map(({ nodeId }) => queryNode(nodeId)));
+  return pendingOperations.map((operation) => ({ ...operation, ...progress.get(operation.key) }));
+}

@@ -1,0 +1,152 @@
+/** Schedule routes. They delegate to the schedule's handle. */
+import * as v from "valibot";
+import type { ScheduleDescription } from "../../api/description.ts";
+import type { Schedule } from "../../api/schedule.ts";
+import type { BackfillBody, ReasonBody, ScheduleAnswer } from "../../http/answers.ts";
+import { shownValue, shownValues, type ValueView } from "../../http/values.ts";
+import { LIST_RUNS_MAX } from "../../model/base/limits.ts";
+import { listSchedules } from "../../schedules/schedule-handle.ts";
+import { parseTime } from "../../util/time-text.ts";
+import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "../base/answer-schemas.ts";
+import { consistency, flag, text, whole } from "../base/query-schemas.ts";
+import { ONCE, type Route, type RouteCall, route } from "./route.ts";
+
+const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
+  reason: v.optional(v.string()),
+});
+const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
+const time = v.union([v.number(), v.string()]);
+const backfillBody: v.GenericSchema<unknown, BackfillBody> = v.strictObject({
+  from: time,
+  to: time,
+  rerun: v.optional(v.boolean()),
+});
+
+/** The schedule routes. */
+export const scheduleRoutes: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/schedules",
+    role: "read",
+    summary: "Lists schedules, newest first",
+    query: {
+      limit: whole({ min: 1, max: LIST_RUNS_MAX }),
+      cursor: text,
+      status: v.pipe(flag, v.description("true: adds the status of each recent run")),
+      consistency,
+    },
+    answers: { 200: schedulesAnswer },
+    handle: async ({ node, query, view }) => {
+      const { status, ...page } = query;
+      const { schedules, nextCursor } = await listSchedules(node.runtime, page, () => node.pause());
+      const shown = schedules.map((schedule) => answerOf(schedule, view));
+      for (const [at, schedule] of status ? shown.entries() : []) {
+        const recentRuns = await node.core.group.calls.readMachine(
+          node.local().bounds(),
+          (machine) =>
+            schedule.recentRuns.map((run) => ({
+              ...run,
+              status: machine.findRun(run.workflowId, run.runNumber)?.status ?? null,
+            })),
+        );
+        shown[at] = { ...schedule, recentRuns };
+      }
+      return { status: 200, body: { asOf: node.asOf(), schedules: shown, nextCursor } };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/schedules/{schedule}",
+    role: "read",
+    summary: "Describes a schedule: its options, its next times and its newest runs",
+    query: { consistency },
+    answers: { 200: scheduleAnswer },
+    handle: async (call) => ({
+      status: 200,
+      body: answerOf(await scheduleOf(call).describe(call.query), call.view),
+    }),
+  }),
+  route({
+    method: "DELETE",
+    path: "/schedules/{schedule}",
+    role: "operate",
+    summary: "Deletes a schedule; runs in progress continue",
+    idempotencyKey: ONCE,
+    answers: { 204: null },
+    handle: async (call) => done(scheduleOf(call).delete()),
+  }),
+  route({
+    method: "POST",
+    path: "/schedules/{schedule}/pause",
+    role: "operate",
+    summary: "Pauses a schedule; it starts no runs until it is resumed",
+    idempotencyKey: ONCE,
+    body: reasonBody,
+    answers: { 204: null },
+    handle: async (call) => done(scheduleOf(call).pause(call.body)),
+  }),
+  route({
+    method: "POST",
+    path: "/schedules/{schedule}/resume",
+    role: "operate",
+    summary: "Resumes a paused schedule from its next scheduled time",
+    idempotencyKey: ONCE,
+    body: noBody,
+    answers: { 204: null },
+    handle: async (call) => done(scheduleOf(call).resume()),
+  }),
+  route({
+    method: "POST",
+    path: "/schedules/{schedule}/trigger",
+    role: "operate",
+    summary: "Starts a run of a schedule now",
+    idempotencyKey: ONCE,
+    body: noBody,
+    answers: { 201: triggeredAnswer },
+    handle: async (call) => {
+      const { workflowId } = await scheduleOf(call).trigger();
+      return { status: 201, body: { workflowId } };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/schedules/{schedule}/backfill",
+    role: "operate",
+    summary: "Starts a run for each past scheduled time in a range that had no run",
+    idempotencyKey: ONCE,
+    body: backfillBody,
+    answers: { 204: null },
+    handle: async (call) => {
+      const [from, to] = [timeOf(call.body.from), timeOf(call.body.to)];
+      return done(scheduleOf(call).backfill({ from, to, rerun: call.body.rerun }));
+    },
+  }),
+];
+
+function scheduleOf({ client, path }: RouteCall<object, unknown>): Schedule {
+  return client.getSchedule(path["schedule"] ?? "");
+}
+
+function answerOf(
+  { input, attributes, memo, ...schedule }: ScheduleDescription,
+  view: ValueView,
+): ScheduleAnswer {
+  const shown = shownValue(input, view);
+  return {
+    ...schedule,
+    ...(shown === undefined ? null : { input: shown }),
+    attributes: shownValues(attributes, view),
+    memo: shownValues(memo, view),
+    metadata: view.areHidden ? {} : schedule.metadata,
+  };
+}
+
+/** A string that is not a time becomes an invalid Date, which `backfill` refuses. */
+function timeOf(input: number | string): Date | number {
+  return typeof input === "number" ? input : new Date(parseTime(input));
+}
+
+async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {
+  await call;
+  return { status: 204 };
+}

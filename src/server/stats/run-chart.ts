@@ -1,0 +1,90 @@
+/**
+ * Counts the runs that started, completed and failed in each interval of a period. An open period
+ * starts with its oldest run, which is known only after the scan, so intervals are merged whenever
+ * there are too many.
+ */
+
+import type { RunChartAnswer, RunChartInterval } from "../../http/answers.ts";
+import type { TimedRun } from "../../model/run-tally.ts";
+
+const INTERVALS_MAX = 36;
+/** Lengths of intervals, in s. Each divides the next, and after the last one they double. */
+const LENGTHS_S = [1, 5, 10, 30, 60, 300, 600, 1800, 3600, 10_800, 21_600, 43_200, 86_400];
+/** Longest and shortest span of a period without a start, in ms. */
+const OPEN_SPAN_MS = { max: 7 * 86_400_000, min: 30_000 } as const;
+
+const KINDS = ["started", "completed", "failed"] as const;
+type Counts = Record<(typeof KINDS)[number], number>;
+
+/** The chart of one request. Intervals start at multiples of their length. */
+export class RunChart {
+  /** Only times in [from, to) are counted. */
+  readonly #from: number;
+  readonly #to: number;
+  /** The intervals cover [first, end), and so never lie wholly in the future. */
+  #first: number;
+  readonly #end: number;
+  #lengthMs = 1000;
+  /** By the start of the interval. */
+  #counts = new Map<number, Counts>();
+
+  constructor({ from, to }: { from?: number | undefined; to?: number | undefined }, now: number) {
+    this.#to = to ?? Infinity;
+    this.#end = Math.min(this.#to, now + 1);
+    this.#from = from ?? Math.max(0, this.#end - OPEN_SPAN_MS.max);
+    this.#first = from ?? Math.max(0, this.#end - OPEN_SPAN_MS.min);
+    this.#fit();
+  }
+
+  /** Counts the start and the end of a run. */
+  readonly add = ({ startedAt, closedAt, status }: TimedRun): void => {
+    this.#count("started", startedAt);
+    if (closedAt === null) return;
+    if (status === "completed") this.#count("completed", closedAt);
+    else if (status === "failed" || status === "timedOut") this.#count("failed", closedAt);
+  };
+
+  /** Returns all intervals, oldest first. */
+  intervals(): RunChartAnswer["intervals"] {
+    const all: RunChartInterval[] = [];
+    if (this.#first >= this.#end) return all;
+    for (let start = this.#floor(this.#first); start < this.#end; start += this.#lengthMs) {
+      const [from, to] = [Math.max(start, this.#from), Math.min(start + this.#lengthMs, this.#to)];
+      all.push({ from, to, ...this.#countsAt(start) });
+    }
+    return all;
+  }
+
+  #count(kind: keyof Counts, time: number): void {
+    if (time < this.#from || time >= this.#end) return;
+    if (time < this.#first) {
+      this.#first = time;
+      this.#fit();
+    }
+    this.#countsAt(time)[kind] += 1;
+  }
+
+  /** Lengthens the intervals until few enough of them cover the period. */
+  #fit(): void {
+    while (this.#end - this.#floor(this.#first) > INTERVALS_MAX * this.#lengthMs) {
+      const seconds = this.#lengthMs / 1000;
+      this.#lengthMs = 1000 * (LENGTHS_S.find((length) => length > seconds) ?? 2 * seconds);
+      const shorter = this.#counts;
+      this.#counts = new Map();
+      for (const [start, counts] of shorter) {
+        for (const kind of KINDS) this.#countsAt(start)[kind] += counts[kind];
+      }
+    }
+  }
+
+  #countsAt(time: number): Counts {
+    const start = this.#floor(time);
+    const counts = this.#counts.get(start) ?? { started: 0, completed: 0, failed: 0 };
+    this.#counts.set(start, counts);
+    return counts;
+  }
+
+  #floor(time: number): number {
+    return time - (time % this.#lengthMs);
+  }
+}

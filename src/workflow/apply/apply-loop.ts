@@ -1,0 +1,600 @@
+/**
+ * ApplyLoop runs one group's state machine on this node: it loads the state, applies committed batches, passes their effects to the
+ * engine, and hands the changes to the log to be saved.
+ *
+ * Changes are saved when there are enough of them, after a delay, or when the log asks. Until then a row that changes again, or is created
+ * and deleted, costs only memory. While one save is in flight the next one grows.
+ *
+ * Invariants: batches are applied in order, each once, and acknowledged once per delivered burst. Each save has all changes since the
+ * previous one. Nothing is dispatched before the first entry of this node's term is applied. An error in `apply` changes nothing and stops
+ * the node. Batches that were applied and reported before a restart, but not saved, are applied again before any effect is passed on.
+ * After a snapshot has replaced the state, no change to the former state is saved, and later events wait until a new machine has loaded
+ * it.
+ */
+
+import {
+  type LoadedOperation,
+  loadedOperation,
+  loadedRun,
+  restoreQueue,
+  restoreStarts,
+} from "../../machine/active-runs.ts";
+import type { CommandResult, Effect } from "../../machine/effects.ts";
+import { Machine } from "../../machine/machine.ts";
+import { readMembers, readPublished } from "../../machine/members.ts";
+import { compareOperationKeys } from "../../model/base/operation-key.ts";
+import { allQueueStarts, allQueues } from "../../model/commands/queue-commands.ts";
+import {
+  decodeHead,
+  decodeMachineRecord,
+  decodeRunRecord,
+  isOpenFailure,
+} from "../../model/run-record.ts";
+import type {
+  CommittedBatch,
+  LogEvent,
+  LogSink,
+  ReplicatedLog,
+  SnapshotInstalled,
+} from "../../model/state/replicated-log.ts";
+import {
+  allHeads,
+  allOperations,
+  allRequests,
+  headKey,
+  historyKey,
+  MACHINE_KEY,
+  parseStatusKey,
+  parseWorkflowId,
+  type RunName,
+  runKey,
+  runsWithStatus,
+} from "../../model/state/state-keys.ts";
+import type { AppliedChanges, StateReader } from "../../model/state/state-reader.ts";
+import { readRow, readValue } from "../../model/state/state-rows.ts";
+import type { Overlay } from "../../storage/group/overlay.ts";
+import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
+import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { TaskGroup } from "../../util/task-group.ts";
+import { compareUtf8 } from "../../util/utf8-order.ts";
+import type { Proposals } from "../leader/proposals.ts";
+
+/** Receives the effects of applied batches, and changes of leadership and state. */
+export interface StateListener {
+  applied(effects: readonly Effect[]): void;
+  /** The log has reported the leader of a term, and `leaderReplicaId` is updated. */
+  leaderKnown(leader: { term: number; leaderReplicaId: number }): void;
+  /** This node leads in `term` and has applied everything before its first entry. */
+  leads(term: number): void;
+  lostLeadership(): void;
+  /** A snapshot has replaced the state, so everything derived from it in memory is stale. This node does not lead. */
+  stateReplaced(): void;
+  /** The active runs of the new state are loaded. Called before the next effect. */
+  stateLoaded(): void;
+  /** Like `stateLoaded`, for the first load after startup. */
+  opened(): void;
+}
+
+interface ApplyLoopOptions {
+  readonly log: ReplicatedLog;
+  /** Already restored from disk, before the stream opens. */
+  readonly machine: Machine;
+  readonly overlay: Overlay;
+  readonly proposals: Proposals;
+  readonly listener: StateListener;
+  /** Times the delay before a save. */
+  readonly scheduler: Scheduler;
+  /** Longest delay before a save, in ms. @defaultValue 100 */
+  readonly saveWaitMs?: number | undefined;
+  /** Called when an installed state is unreadable or inconsistent: the node has to stop. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Waits for an index to be applied. */
+interface AppliedWaiter {
+  readonly index: number;
+  readonly resolve: () => void;
+}
+
+const NOTHING: {
+  readonly changes: AppliedChanges;
+  readonly effects: readonly Effect[];
+  readonly results: readonly CommandResult[];
+} = { changes: { keys: [], values: [], tails: [] }, effects: [], results: [] };
+
+/** The state of one group. */
+export class ApplyLoop implements LogSink {
+  readonly overlay: Overlay;
+  readonly #log: ReplicatedLog;
+  readonly #proposals: Proposals;
+  readonly #listener: StateListener;
+  readonly #tasks: TaskGroup;
+  #machine: Machine;
+  #generation: number;
+  #appliedIndex: number;
+  /** Events that wait until an installed state is loaded; null when none is being loaded. */
+  #waiting: LogEvent[] | null = null;
+  /** Batches through this index were applied and reported before the restart. */
+  readonly #openThrough: number;
+  /** Called when those batches are applied again; null afterwards. */
+  #onOpened: (() => void) | null = () => {};
+  /** Term this node leads in, whether or not its first entry is applied. */
+  #term: number | null = null;
+  /** First entry of that term while it is not applied. */
+  #firstIndex: number | null = null;
+  /** Batches through this index were acknowledged to the log. */
+  #answeredIndex: number;
+  readonly #pace: SavePace;
+  #appliedWaiters: AppliedWaiter[] = [];
+  #leaderReplicaId = 0;
+  readonly #leaderWaiters = new Set<() => void>();
+
+  constructor(options: ApplyLoopOptions) {
+    this.#machine = options.machine;
+    this.#tasks = new TaskGroup(options.onFatal);
+    this.overlay = options.overlay;
+    this.#log = options.log;
+    this.#proposals = options.proposals;
+    this.#listener = options.listener;
+    const { appliedIndex, notifiedIndex: notifiedIndex, generation } = options.log.position;
+    this.#appliedIndex = appliedIndex;
+    this.#answeredIndex = appliedIndex;
+    this.#pace = new SavePace({
+      appliedIndex,
+      scheduler: options.scheduler,
+      waitMs: options.saveWaitMs,
+      untaken: () => this.overlay.untaken,
+      onDue: () => this.#maybeSave(),
+    });
+    this.#openThrough = notifiedIndex;
+    this.#generation = generation;
+  }
+
+  /** Opens the stream. Resolves when what was committed before is applied. */
+  open(): Promise<void> {
+    const opened = new Promise<void>((resolve) => {
+      this.#onOpened = resolve;
+    });
+    this.#maybeOpened();
+    this.#log.open(this, { machineTime: this.#machine.machineTime });
+    return opened;
+  }
+
+  /** Abandons a state that is being loaded, and waits for the load to end. Idempotent. */
+  async close(): Promise<void> {
+    this.#waiting = null;
+    this.#onOpened?.();
+    this.#pace.end();
+    // A failure may close it during a batch that was not acknowledged to the log. That batch is applied again at the next start.
+    if (this.#appliedIndex === this.#answeredIndex) this.#maybeSave();
+    await this.#tasks.close();
+  }
+
+  /** The state machine. It is replaced when a snapshot is installed. */
+  get machine(): Machine {
+    return this.#machine;
+  }
+
+  /** Everything through this index is applied. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** The term this node leads in; null when it does not. */
+  get term(): number | null {
+    return this.#term;
+  }
+
+  /** The term this node leads in, once everything before its first entry is applied; null otherwise. */
+  get dispatchTerm(): number | null {
+    return this.#firstIndex === null ? this.#term : null;
+  }
+
+  /** The replica that leads, as far as this node knows; 0 when it knows none. */
+  get leaderReplicaId(): number {
+    return this.#leaderReplicaId;
+  }
+
+  /** Calls back when a leader becomes known, this node or another. Returns a function that unsubscribes. */
+  onLeader(callback: () => void): () => void {
+    this.#leaderWaiters.add(callback);
+    return () => {
+      this.#leaderWaiters.delete(callback);
+    };
+  }
+
+  /** Resolves when the machine and the rows belong to the same state: at once, unless an installed state is being loaded. */
+  loaded(): Promise<void> {
+    return this.appliedThrough(0);
+  }
+
+  /** Resolves when everything through `index` is applied here and readable. Never settles if the node stops first. */
+  async appliedThrough(index: number): Promise<void> {
+    if (index <= this.#appliedIndex && this.#waiting === null) return;
+    await new Promise<void>((resolve) => {
+      this.#appliedWaiters.push({ index, resolve });
+    });
+  }
+
+  /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
+  async caughtUp(): Promise<void> {
+    await this.appliedThrough(await this.#log.readIndex());
+  }
+
+  /** Resolves when a read may start: a local read needs only a loaded state. @throws {NoQuorumError} */
+  readable({ isLocal }: { readonly isLocal?: boolean | undefined }): Promise<void> {
+    return isLocal === true ? this.loaded() : this.caughtUp();
+  }
+
+  onEvents(events: readonly LogEvent[]): void {
+    for (const event of events) {
+      if (event.type === "snapshotInstalled") this.#replaced(event);
+      else if (this.#waiting !== null) this.#waiting.push(event);
+      else this.#take(event);
+    }
+    this.#answer();
+    this.#maybeSave();
+    if (this.#appliedWaiters.length > 0) this.#wakeReaders();
+  }
+
+  #replaced(event: SnapshotInstalled): void {
+    this.#generation = event.generation;
+    this.overlay.reset(event.index);
+    // Nothing of the former state is acknowledged or saved from here on.
+    this.#answeredIndex = this.#appliedIndex;
+    this.#pace.restart(event.index);
+    // Batches that waited for an earlier snapshot are part of this one.
+    const waiting = (this.#waiting ?? []).filter(({ type }) => type !== "committed");
+    this.#waiting = waiting;
+    this.#listener.stateReplaced();
+    this.#tasks.run("load an installed state", async () => {
+      const machine = new Machine({ group: this.#log.group, state: this.overlay });
+      const isCurrent = (): boolean => this.#waiting === waiting;
+      await loadState(machine, this.#log.diskState).catch((error: unknown) => {
+        // Ignore the error if another snapshot arrived during the load, or the node is stopping.
+        if (isCurrent()) throw error;
+      });
+      if (!isCurrent()) return;
+      this.#machine = machine;
+      this.#appliedIndex = event.index;
+      this.#answeredIndex = event.index;
+      this.#waiting = null;
+      if (this.#onOpened === null) this.#listener.stateLoaded();
+      else this.#maybeOpened();
+      this.onEvents(waiting);
+    });
+  }
+
+  #take(event: LogEvent): void {
+    switch (event.type) {
+      case "committed":
+        this.#committed(event);
+        return;
+      case "saved":
+        this.overlay.saved(event.appliedIndex);
+        this.#pace.saved(event.appliedIndex);
+        return;
+      case "saveWanted":
+        this.#pace.hurry();
+        return;
+      case "dropped":
+        this.#proposals.dropped(event.tickets, event.reason);
+        return;
+      case "becameLeader":
+        this.#term = event.term;
+        this.#firstIndex = event.firstIndex;
+        this.#maybeDispatch();
+        this.#wakeCallers();
+        return;
+      case "lostLeadership":
+        this.#term = null;
+        this.#firstIndex = null;
+        this.#listener.lostLeadership();
+        this.#proposals.termEnded();
+        return;
+      case "leaderKnown": {
+        const { term, leaderReplicaId } = event;
+        this.#leaderReplicaId = leaderReplicaId;
+        if (leaderReplicaId !== 0) this.#wakeCallers();
+        this.#listener.leaderKnown({ term, leaderReplicaId });
+        return;
+      }
+      case "snapshotInstalled":
+        throw new InvariantError("a snapshot must be handled before all other events");
+      default:
+        unreachable(event);
+    }
+  }
+
+  #committed(batch: CommittedBatch): void {
+    const { index, bytes, tickets } = batch;
+    invariant(
+      index === this.#appliedIndex + 1,
+      () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
+    );
+    // The log's own entries are empty, but still advance the applied index.
+    const applied = bytes.length === 0 ? NOTHING : this.#machine.apply({ index, bytes });
+    const { changes, results, effects } = applied;
+    this.overlay.apply(changes, index);
+    this.#appliedIndex = index;
+    this.#pace.applied(index, bytes.length);
+    if (this.#onOpened !== null) this.#maybeOpened();
+    else if (effects.length > 0) this.#listener.applied(effects);
+    if (tickets !== null) this.#proposals.committed(tickets, results);
+    this.#maybeDispatch();
+  }
+
+  #maybeOpened(): void {
+    const onOpened = this.#onOpened;
+    if (onOpened === null || this.#appliedIndex < this.#openThrough) return;
+    this.#onOpened = null;
+    this.#listener.opened();
+    onOpened();
+  }
+
+  #maybeDispatch(): void {
+    if (this.#firstIndex === null || this.#term === null) return;
+    if (this.#appliedIndex < this.#firstIndex) return;
+    this.#firstIndex = null;
+    this.#listener.leads(this.#term);
+  }
+
+  #answer(): void {
+    const { appliedIndex } = this;
+    if (appliedIndex === this.#answeredIndex) return;
+    this.#answeredIndex = appliedIndex;
+    this.#log.applied({ appliedIndex, generation: this.#generation });
+  }
+
+  #maybeSave(): void {
+    if (!this.#pace.isDue) return;
+    const { appliedIndex } = this;
+    this.#pace.submitted();
+    const changes = this.overlay.take();
+    this.#log.save({ appliedIndex, generation: this.#generation, changes });
+  }
+
+  #wakeCallers(): void {
+    // A call that finds no leader waits again.
+    const callbacks = [...this.#leaderWaiters];
+    for (const callback of callbacks) callback();
+  }
+
+  #wakeReaders(): void {
+    // The rows belong to an installed state that the machine has not loaded yet.
+    if (this.#waiting !== null) return;
+    const waiters = this.#appliedWaiters;
+    this.#appliedWaiters = waiters.filter(({ index }) => index > this.#appliedIndex);
+    for (const { index, resolve } of waiters) if (index <= this.#appliedIndex) resolve();
+  }
+}
+
+/**
+ * A save is due at this many changed rows, or bytes of applied commands. With more rows, they survive two collections of the young
+ * generation, and a busy node takes up to 40 MB more.
+ */
+const LIMITS = { rows: 1024, bytes: 2 * 1024 * 1024 };
+/** The limits while a save is in flight. */
+const BACKLOG_LIMITS = { rows: 16_384, bytes: 8 * 1024 * 1024 };
+/** Default for the longest delay before a save, in ms. */
+const WAIT_MS = 100;
+
+interface SavePaceOptions {
+  /** State through this index is on disk. */
+  readonly appliedIndex: number;
+  readonly scheduler: Scheduler;
+  /** Longest delay before a save, in ms. @defaultValue 100 */
+  readonly waitMs?: number | undefined;
+  /** Returns the number of changed rows that wait to be saved. */
+  readonly untaken: () => number;
+  /** Called when the delay has passed. */
+  readonly onDue: () => void;
+}
+
+/**
+ * SavePace decides when a group's state is saved.
+ *
+ * The longer it waits, the less there is to write: a run that starts and ends in the meantime leaves only its result and one history row.
+ * Unsaved changes cost memory, and time at the next start, when they are applied again.
+ */
+export class SavePace {
+  readonly #options: SavePaceOptions;
+  #appliedIndex: number;
+  #submittedIndex: number;
+  #savedIndex: number;
+  #bytes = 0;
+  #isRequested = false;
+  #isOverdue = false;
+  #isEnding = false;
+  #timer: TimerHandle | null = null;
+
+  constructor(options: SavePaceOptions) {
+    this.#options = options;
+    this.#appliedIndex = options.appliedIndex;
+    this.#submittedIndex = options.appliedIndex;
+    this.#savedIndex = options.appliedIndex;
+  }
+
+  /** Whether a save is due. */
+  get isDue(): boolean {
+    if (this.#submittedIndex === this.#appliedIndex) return false;
+    if (this.#isRequested || this.#isEnding) return true;
+    const isInProgress = this.#savedIndex < this.#submittedIndex;
+    if (this.#isOverdue && !isInProgress) return true;
+    const { rows, bytes } = isInProgress ? BACKLOG_LIMITS : LIMITS;
+    return this.#bytes >= bytes || this.#options.untaken() >= rows;
+  }
+
+  /** Records an applied batch and its size. */
+  applied(index: number, bytes: number): void {
+    this.#appliedIndex = index;
+    this.#bytes += bytes;
+    if (this.#timer !== null || this.#isOverdue || this.#isEnding) return;
+    this.#timer = this.#options.scheduler.setTimeout(() => {
+      this.#timer = null;
+      this.#isOverdue = true;
+      this.#options.onDue();
+    }, this.#options.waitMs ?? WAIT_MS);
+  }
+
+  /** Makes a save due at once, because the log is waiting for it. */
+  hurry(): void {
+    this.#isRequested = true;
+  }
+
+  /** Records that all changes were handed to the log. */
+  submitted(): void {
+    this.#submittedIndex = this.#appliedIndex;
+    this.#bytes = 0;
+    this.#isRequested = false;
+    this.#isOverdue = false;
+    this.#disarm();
+  }
+
+  /** Records that the state through `index` is on disk. */
+  saved(index: number): void {
+    this.#savedIndex = Math.max(this.#savedIndex, index);
+  }
+
+  /** Resets to a state that a snapshot has installed at `index`. */
+  restart(index: number): void {
+    this.#appliedIndex = index;
+    this.#savedIndex = index;
+    this.submitted();
+  }
+
+  /** Makes every change due at once, for shutdown. */
+  end(): void {
+    this.#isEnding = true;
+    this.#disarm();
+  }
+
+  #disarm(): void {
+    if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+}
+
+// Loading reads the in-memory part of a group's state from disk, before the stream opens. Only active runs are loaded.
+//
+// There may be a million suspended runs, so no run gets its own scan: a scan waits for a thread, and costs more than twenty reads by key.
+
+/**
+ * Restores a machine's clock and active runs, oldest first. Rows that timers read later, where no caller would get the error, are read
+ * once here, so that a node with corrupt state does not start.
+ * @throws {StorageCorruptedError} naming the row when one cannot be read.
+ */
+export async function loadState(machine: Machine, disk: StateReader): Promise<void> {
+  const record = readValue(disk, MACHINE_KEY, decodeMachineRecord);
+  if (record !== undefined) machine.restoreClock(record.machineTime);
+  checkMembers(disk);
+  machine.restoreLastId(await lastId(disk));
+  for await (const page of disk.scan(runsWithStatus("running"))) {
+    for (const row of page) {
+      const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
+      // Copy it, because a substring keeps the whole string in memory.
+      const name = { workflowId: Buffer.from(workflowId).toString(), runNumber };
+      restoreRun(machine, name, disk);
+    }
+  }
+  await restoreOperations(machine, disk);
+  await restoreQueues(machine, disk);
+  machine.restoreFailed(await countFailed(disk));
+}
+
+/** Restores the settings of queues, and the start times of their runs. */
+async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<void> {
+  for await (const page of disk.scan(allQueues())) {
+    for (const row of page) readRow(disk, row, (input) => restoreQueue(queues, input));
+  }
+  for await (const page of disk.scan(allQueueStarts())) {
+    for (const row of page) readRow(disk, row, (input) => restoreStarts(queues, input));
+  }
+}
+
+/** Counts the failed runs that have not been started again. */
+async function countFailed(disk: StateReader): Promise<number> {
+  let count = 0;
+  for await (const page of disk.scan(runsWithStatus("failed"))) {
+    for (const row of page) {
+      const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
+      const newest = readValue(disk, headKey(workflowId), decodeHead)?.runNumber;
+      if (newest !== runNumber) continue;
+      if (isOpenFailure(readValue(disk, runKey({ workflowId, runNumber }), decodeRunRecord)))
+        count += 1;
+    }
+  }
+  return count;
+}
+
+/** Restores operations in order of creation, as far as their keys show it. Timers that are due together fire in this order. */
+async function restoreOperations(machine: Machine, disk: StateReader): Promise<void> {
+  let ofRun: LoadedOperation[] = [];
+  const restore = (): void => {
+    if (ofRun.length > 1) {
+      ofRun.sort((one, other) => compareOperationKeys(one.operation.key, other.operation.key));
+    }
+    for (const { run, operation } of ofRun) machine.restoreOperation(run, operation);
+    ofRun = [];
+  };
+  for await (const page of disk.scan(allOperations())) {
+    for (const row of page) {
+      const loaded = readRow(disk, row, loadedOperation);
+      if (ofRun[0] !== undefined && !isSameRun(ofRun[0].run, loaded.run)) restore();
+      ofRun.push(loaded);
+    }
+  }
+  restore();
+}
+
+function isSameRun(one: RunName, other: RunName): boolean {
+  return one.workflowId === other.workflowId && one.runNumber === other.runNumber;
+}
+
+/** Returns the highest workflow id that has a head or a request row. */
+async function lastId(disk: StateReader): Promise<string> {
+  let last = "";
+  for (const range of [allHeads(), allRequests()]) {
+    for await (const page of disk.scan(range, { reverse: true, limit: 1 })) {
+      for (const row of page) {
+        const workflowId = readRow(disk, row, ({ key }) => parseWorkflowId(key));
+        if (compareUtf8(workflowId, last) > 0) last = workflowId;
+      }
+    }
+  }
+  return last;
+}
+
+function checkMembers(disk: StateReader): void {
+  const { members } = readMembers(disk);
+  for (const { nodeId } of members) readPublished(nodeId, disk);
+}
+
+function restoreRun(machine: Machine, name: RunName, disk: StateReader): void {
+  const { workflowId, runNumber } = name;
+  const record = readValue(disk, runKey(name), decodeRunRecord);
+  invariant(record !== undefined, () => `run ${runNumber} of ${workflowId} has no record`);
+  // A suspended run has had no event after `suspendedThrough`.
+  const key = historyKey(name, lastSeq(name, { from: record.suspendedThrough ?? 0, disk }));
+  const value = disk.get(key);
+  invariant(value !== undefined, () => `run ${runNumber} of ${workflowId} has no history`);
+  const loaded = readRow(disk, { key, value }, (last) => loadedRun(name, { record, last }));
+  machine.restoreRun(loaded);
+}
+
+/** Finds the newest seq of a history by exponential, then binary search. Seq `from` must exist. */
+function lastSeq(run: RunName, { from, disk }: { from: number; disk: StateReader }): number {
+  const has = (seq: number): boolean => disk.get(historyKey(run, seq)) !== undefined;
+  let present = from;
+  let absent = from + 1;
+  for (let step = 1; has(absent); step *= 2) {
+    present = absent;
+    absent += step * 2;
+  }
+  while (absent - present > 1) {
+    const middle = Math.floor((present + absent) / 2);
+    if (has(middle)) present = middle;
+    else absent = middle;
+  }
+  return present;
+}

@@ -1,0 +1,63 @@
+/**
+ * AgentSupport gives the agents of a run what the context does not show: the step defaults, and the errors that end the run or a scope.
+ * The AI SDK catches every error of a tool and passes only its text on, so an agent has to find the error again.
+ */
+import type { StepOptions } from "../../../api/context.ts";
+import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
+import { isInstance } from "../../../model/failure.ts";
+import type { RunExecutor } from "../executor.ts";
+
+const byExecutor = new WeakMap<RunExecutor, AgentSupport>();
+
+/** Support for the agents of one executor. */
+export class AgentSupport {
+  readonly #executor: RunExecutor;
+  /** By message, the newest of each. */
+  readonly #endings = new Map<string, Error>();
+
+  private constructor(executor: RunExecutor) {
+    this.#executor = executor;
+  }
+
+  /** Returns the host of an executor, and creates it on first use. */
+  static of(executor: RunExecutor): AgentSupport {
+    const support = byExecutor.get(executor) ?? new AgentSupport(executor);
+    byExecutor.set(executor, support);
+    return support;
+  }
+
+  /** The run's replay rules. */
+  get rules(): number {
+    return this.#executor.call.rules;
+  }
+
+  /** Returns the options of a step with the workflow's defaults for `semantics` and `retry`, which an agent refines. */
+  withDefaults(options: StepOptions): StepOptions {
+    const { semantics, retry } = this.#executor.steps.withDefaults(options);
+    if (semantics !== "atMostOnce") return { ...options, retry };
+    // Under earlier rules such a call was refused, so the history has no step for it.
+    return this.rules < 2 ? options : { ...options, semantics };
+  }
+
+  /** Records an error that ends the run or a scope. Returns false for any other, which the model may read. */
+  noteEnding(error: unknown): boolean {
+    const isEnding =
+      isInstance(error, CancelledError) ||
+      isInstance(error, WorkflowContinuedError) ||
+      isInstance(error, SagaFailedError);
+    if (!isEnding || this.rules < 2) return false;
+    this.#endings.set(error.message, error);
+    return true;
+  }
+
+  /** Returns the recorded error that the SDK has turned into this text: its message, with or without its name. */
+  endingOf(text: string): Error | undefined {
+    return this.#endings.get(text) ?? this.#endings.get(text.slice(text.indexOf(": ") + 2));
+  }
+}
+
+/** Returns `error`, and records it if the run has agents: it may be thrown inside a tool. */
+export function notedForAgents<E extends Error>(executor: RunExecutor, error: E): E {
+  byExecutor.get(executor)?.noteEnding(error);
+  return error;
+}

@@ -1,0 +1,237 @@
+/**
+ * GraphSupport gives the interpreter of a graph what the context does not show: this node's settings and listeners, the holding of steps, and
+ * the clean-up of sagas. Under replay rules 2 a graph is a saga whose scope is the whole run.
+ *
+ * Invariants: nothing that is local to this node decides which operations a graph creates. No event is emitted twice in one process,
+ * however often the run is replayed, and none for history that this node had before it loaded the run.
+ */
+
+import type { StepFn, StepOptions } from "../../../api/context.ts";
+import type { Metadata } from "../../../api/description.ts";
+import type { GraphNodeEvents } from "../../../api/events.ts";
+import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
+import { INHERITED_CHILD_PREFIX } from "../../../model/commands/command.ts";
+import { isInstance } from "../../../model/failure.ts";
+import { SagaCleanUp } from "../clean-up.ts";
+import type { RunExecutor } from "../executor.ts";
+import type { Operation } from "../operation.ts";
+import { countedAs, type Scope } from "../scope.ts";
+import { SagaRun, type UndoHooks } from "./saga.ts";
+import { runScope } from "./scope-and-map.ts";
+import { ScopeOperations } from "./scope-operations.ts";
+
+type EventName = keyof GraphNodeEvents;
+
+/** The runtime's event hub. */
+export interface GraphEventSink {
+  has(name: EventName): boolean;
+  emit(name: EventName, event: GraphNodeEvents[EventName]): void;
+}
+
+/** Returns true if any event of graph nodes has a listener. */
+export function hasGraphListener(sink: GraphEventSink): boolean {
+  return (
+    sink.has("graphNodeStarted") || sink.has("graphNodeCompleted") || sink.has("graphNodeFailed")
+  );
+}
+
+/** How a graph is undone. */
+export interface GraphUndo extends Omit<UndoHooks, "left"> {
+  readonly cause: unknown;
+  /** False if no node with a compensation has succeeded or is running. */
+  readonly mayCompensate: boolean;
+  /** True if an earlier run may have passed children on. */
+  readonly hasInherited: boolean;
+  /** Returns the compensations, oldest first. Called once no node is running. */
+  compensations(): Iterable<[name: string, fn: StepFn<void>, options: StepOptions]>;
+}
+
+/** Interval at which the leader checks whether inherited children have ended, in ms. Their ends are not events. */
+const CHILDREN_CHECK_MS = 250;
+
+/** The host of one executor's interpreter. */
+export class GraphSupport {
+  readonly #executor: RunExecutor;
+  /** Null for a replay that emits nothing. */
+  readonly #held = new Set<Operation>();
+  readonly #calls: ScopeOperations;
+  /** Null under replay rules 0 and 1. */
+  readonly #cleanUp: SagaCleanUp | null;
+  #count = 0;
+
+  constructor(executor: RunExecutor) {
+    this.#executor = executor;
+    const { root } = executor.operations;
+    this.#calls = new ScopeOperations(executor, root);
+    this.#cleanUp = this.rules < 2 ? null : new SagaCleanUp(executor, root);
+    // The interpreter notices the cancellation that comes with it.
+    this.#cleanUp?.interrupted.catch(() => {});
+  }
+
+  /** The option `graphNodeConcurrency`; undefined for no limit. */
+  get nodeConcurrency(): number | undefined {
+    return this.#executor.settings.graphNodeConcurrency;
+  }
+
+  get payloadBytesMax(): number {
+    return this.#executor.settings.payloadBytesMax;
+  }
+
+  /** The run's replay rules. */
+  get rules(): number {
+    return this.#executor.call.rules;
+  }
+
+  /** True while continuing as new would lose a clean-up or its error. */
+  get isCleaningUp(): boolean {
+    if (this.#cleanUp === null) return false;
+    const { call, cleanUp } = this.#executor;
+    if (call.isCleaningUp || cleanUp.failure !== null || this.#cleanUp.sagas.size > 0) return true;
+    return [...this.#cleanUp.operations].some(({ scope }) => scope.cancelledBy !== null);
+  }
+
+  /** True while a child of this run has not ended. */
+  get hasChildren(): boolean {
+    return [...this.#executor.pending()].some(({ onCancel }) => onCancel !== null);
+  }
+
+  /** Creates the step of a node. One with a compensation is retried after the graph has failed, because the compensation needs its result. */
+  step<T>(
+    name: string,
+    fn: StepFn<T>,
+    options: StepOptions | undefined,
+    isUndoable: boolean,
+  ): Promise<T> {
+    const { steps, settings } = this.#executor;
+    let plain = steps.work("ctx.step", fn, options);
+    if (settings.wrapStep !== undefined) plain = { ...plain, isGraphNode: true };
+    const work =
+      isUndoable && this.#cleanUp !== null ? { ...plain, inSaga: "undoable" as const } : plain;
+    return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
+  }
+
+  /** Applies the application's interceptors to the function of a node. */
+  wrap(fn: StepFn<unknown>): StepFn<unknown> {
+    return this.#executor.settings.wrapStep?.(fn) ?? fn;
+  }
+
+  /** Shows the metadata of the graph's input over that of the run. */
+  showMetadata(metadata: Metadata): void {
+    if (Object.keys(metadata).length === 0) return;
+    const { own, startsNoHandler = false } = this.#executor.call.metadata ?? {};
+    const shown = Object.freeze({ ...own, ...metadata });
+    this.#executor.setMetadata({ own, shown, startsNoHandler });
+  }
+
+  /** Continues the graph as a new run, and returns the error that ends the function. @throws {PayloadTooLargeError} */
+  renew(input: unknown): Error {
+    return this.#executor.continuation.renew(input);
+  }
+
+  /** Undoes the graph like a saga. @throws {SagaFailedError} when something could not be undone. */
+  async undo(graph: GraphUndo): Promise<void> {
+    const { operations, run, call, cleanUp } = this.#executor;
+    const saga = new SagaRun(run.workflowName, null, this.rules);
+    // With nothing to compensate, no result is needed, so running nodes are aborted.
+    if (!graph.mayCompensate && this.#cleanUp?.sagas.size === 0) {
+      operations.cancel(
+        operations.root,
+        new CancelledError({ what: "The graph", reason: "a node has failed" }),
+      );
+    }
+    const left = async (): Promise<void> => {
+      if (graph.hasInherited) await this.#cancelInherited();
+      for (const [name, fn, options] of graph.compensations())
+        saga.add(this.#calls, name, [fn, options]);
+    };
+    this.checkHeld();
+    try {
+      await saga.undo(this.#calls, graph.cause, { ...graph, left });
+    } catch (error) {
+      if (call.isCleaningUp && isInstance(error, SagaFailedError)) cleanUp.failure ??= error;
+      throw error;
+    }
+  }
+
+  /** Called when the graph's function ends. */
+  close(): void {
+    this.#cleanUp?.close();
+  }
+
+  /** Cancels the children of earlier runs by their policies, and waits for their clean-up. Only the leader's state knows them. */
+  #cancelInherited(): Promise<unknown> {
+    const executor = this.#executor;
+    const inherited = (...policies: string[]): string[] =>
+      [...executor.run.pendingOperations()]
+        .filter(
+          ({ key, child }) =>
+            key.startsWith(INHERITED_CHILD_PREFIX) &&
+            policies.includes(child?.policy.onCancel ?? ""),
+        )
+        .map(({ key }) => key);
+    for (const key of inherited("wait", "try"))
+      (executor.operations.cancelledChildren ??= new Set()).add(key);
+    const run = (scope: Scope): Promise<unknown> => {
+      const work = executor.steps.work("ctx.step", () => {}, undefined);
+      const operation = new ScopeOperations(executor, scope).create("step:ended", {
+        name: "ended",
+        work,
+      });
+      operation.isHeld = () => {
+        if (inherited("wait").length === 0) return false;
+        executor.offerAgain([operation], CHILDREN_CHECK_MS);
+        return true;
+      };
+      return operation.promise;
+    };
+    return runScope(this.#calls, {
+      name: "children",
+      run,
+      isShielded: true,
+      timeoutMs: null,
+      isInner: true,
+    });
+  }
+
+  /**
+   * Keeps this node from starting the step that was created last, until `optionsOf` returns its options. The step has no task meanwhile,
+   * so it takes no capacity. Only the leader and a worker that is offered the step call `optionsOf`.
+   */
+  hold(optionsOf: () => StepOptions | null): void {
+    const { operations, steps } = this.#executor;
+    const operation = operations.get(operations.lastKey ?? "");
+    if (operation?.work.type !== "step") return;
+    const { fn } = operation.work;
+    this.#held.add(operation);
+    operation.isHeld = () => {
+      // A stopped step does not run, and its task records that.
+      if (operation.stoppedBy !== null) return false;
+      const options = optionsOf();
+      if (options === null) return true;
+      operation.work = steps.work("ctx.step", fn, options);
+      operation.isHeld = null;
+      return false;
+    };
+  }
+
+  /** Has the leader check the held steps again. Bound, so that it is one listener however often it is added. */
+  readonly checkHeld = (): void => {
+    if (this.#held.size === 0) return;
+    for (const operation of this.#held) {
+      if (operation.isSettled || operation.isHeld === null) this.#held.delete(operation);
+    }
+    this.#executor.offerAgain(this.#held);
+  };
+
+  /** Counts an event, and returns true if it is new and has a listener. Must be called for every event. */
+  countEvent(name: EventName): boolean {
+    this.#count += 1;
+    const { progress, consumedThrough, settings } = this.#executor;
+    const isNew = progress.countGraphEvent(this.#count, consumedThrough);
+    return isNew && settings.graphEvents?.has(name) === true;
+  }
+
+  emit<K extends EventName>(name: K, event: GraphNodeEvents[K]): void {
+    this.#executor.settings.graphEvents?.emit(name, event);
+  }
+}

@@ -1,0 +1,596 @@
+/**
+ * Calls from a run's function to other runs (children, starts, signals, cancels), their handles and their errors.
+ *
+ * Each call is an operation. Its arguments are encoded at the call; the leader builds a command from them, which yields the outcome. A
+ * child has a second operation under the same key, from its start to its end.
+ */
+import {
+  type AnyWorkflow,
+  type DefinitionDetails,
+  definitionDetails,
+} from "../../../api/definition.ts";
+import { declaredSchema, type SignalInput, signalRequest } from "../../../api/message-requests.ts";
+import { checkFlag, describeValue, oneOf, optionsObject } from "../../../api/options.ts";
+import type { ChildOptions, InnerStartOptions } from "../../../api/other-runs.ts";
+import type { SignalOptions } from "../../../api/run.ts";
+import { unwrapResult } from "../../../api/run-handle.ts";
+import { withValidated } from "../../../api/standard-schema.ts";
+import { type NewestWorkflow, startChoices, startRequest } from "../../../api/start-request.ts";
+import {
+  HistoryLimitError,
+  InvalidArgumentError,
+  RunEndedError,
+  WorkflowAlreadyStartedError,
+  WorkflowIdConflictError,
+  WorkflowNotFoundError,
+  WorkflowNotRegisteredError,
+} from "../../../errors/index.ts";
+import type { HistoryLimits } from "../../../model/base/limits.ts";
+import { assertWellFormed } from "../../../model/base/names.ts";
+import { RULES_1_LEVEL, rulesAt } from "../../../model/base/replay-rules.ts";
+import {
+  type Cancel,
+  type ChildEnded,
+  type ChildPolicy,
+  decodeCommand,
+  type RunStart,
+  type Sent,
+  type Signal,
+} from "../../../model/commands/command.ts";
+import { withNoHandler } from "../../../model/commands/failure-handler.ts";
+import {
+  decodePayload,
+  encodeChecked,
+  encodePayload,
+} from "../../../model/values/payload-codec.ts";
+import { invariant, unreachable } from "../../../util/assert.ts";
+import type { CopiedChild, Operation, SendOrigin, SendOwner, SendWork } from "../operation.ts";
+import { suppressUnhandled } from "../promise-listeners.ts";
+import type { RegisteredWorkflow } from "../registry.ts";
+import { endingOf } from "../run-ending.ts";
+import { countedAs } from "../scope.ts";
+import type { ScopeOperations } from "./scope-operations.ts";
+import {
+  firstSignal,
+  scheduledRunId,
+  sendIds,
+  sentWorkflowId,
+  signalRequestId,
+} from "./send-ids.ts";
+
+const START_KEYS = [
+  "workflowId",
+  "ifRunning",
+  "ifClosed",
+  "runTimeout",
+  "startDelay",
+  "attributes",
+  "memo",
+  "metadata",
+  "queueKey",
+  "priority",
+];
+const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnContinueAsNew"];
+
+type SignalledOptions = InnerStartOptions & { signal?: SignalInput | undefined };
+
+/** Arguments of a start. */
+interface StartArguments<Options> {
+  /** A name means the highest version that any node has when the run is started. */
+  readonly definition: AnyWorkflow | string;
+  readonly input: unknown;
+  readonly options: Options | undefined;
+  /** @defaultValue not scheduled */
+  readonly scheduled?: ScheduledStart | undefined;
+}
+
+/** A start by a schedule. */
+export interface ScheduledStart {
+  /** Time for which the run is started, in ms since 1970. */
+  readonly time: number;
+  /** Identifies the schedule across its continuations, in hexadecimal. Without it the run's id follows from the operation's key. */
+  readonly seed: string | undefined;
+}
+
+/** `ctx.startChild`. */
+export function startChild(
+  calls: ScopeOperations,
+  { definition: value, input, options, scheduled }: StartArguments<ChildOptions>,
+): Promise<ChildHandle> {
+  const field = "ctx.startChild";
+  const definition = typeof value === "string" ? null : value;
+  if (typeof value === "string") assertWellFormed(value, `${field}: the workflow's name`);
+  const choices = optionsObject(field, options, { known: CHILD_KEYS });
+  const { parentClosePolicy, cancellation, keepOnContinueAsNew, ...rest } = choices;
+  const child: ChildPolicy = {
+    onClose: oneOf(`${field}.parentClosePolicy`, parentClosePolicy, [
+      "terminate",
+      "cancel",
+      "abandon",
+    ]),
+    onCancel: oneOf(`${field}.cancellation`, cancellation, ["wait", "try", "abandon"]),
+    // Only a graph has the run as its saga, and it continues as new without being asked to.
+    keepOnContinueAsNew:
+      checkFlag(`${field}.keepOnContinueAsNew`, keepOnContinueAsNew) ||
+      calls.executor.operations.root.saga !== null,
+  };
+  const start: InnerStartOptions = {
+    ...rest,
+    ifRunning: oneOf<"fail" | "terminateExisting">(`${field}.ifRunning`, choices.ifRunning, [
+      "fail",
+      "terminateExisting",
+    ]),
+    ifClosed: oneOf<"startNew" | "startNewIfFailed" | "fail">(
+      `${field}.ifClosed`,
+      choices.ifClosed,
+      ["startNew", "startNewIfFailed", "fail"],
+    ),
+  };
+  const startArguments = { definition: value, input, options: start, scheduled };
+  const work = startWork(calls, startArguments, { field, child });
+  const name = nameOf(value);
+  const { run, call } = calls.executor;
+  const operation: Operation = calls.create(countedAs("child", name), {
+    name,
+    work,
+    hooks: {
+      failed: () => {
+        const { cancelledBy } = operation.scope;
+        if (cancelledBy !== null && call.rules >= 2) operation.reject(cancelledBy);
+      },
+      answered: (event) => {
+        const copiedFrom = call.copiedFrom(event);
+        const workflowId =
+          start.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
+        const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
+        const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
+        const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
+        const { ended, knownAt } = awaitChild(calls, operation, { workflowId, child, copied });
+        const { cancelledBy } = operation.scope;
+        if (cancelledBy === null)
+          return new ChildHandle(calls, { definition, workflowId, runNumber, knownAt }, ended);
+        // The scope was cancelled while the child was starting. Wait for the child to clean up.
+        const over = (): never => {
+          throw cancelledBy;
+        };
+        void suppressUnhandled(operation.promise);
+        return ended.then(over, over);
+      },
+    },
+  });
+  return operation.promise as Promise<ChildHandle>;
+}
+
+/** `ctx.startWorkflow`. */
+export function startOther(
+  calls: ScopeOperations,
+  { definition, input, options }: StartArguments<SignalledOptions> & { definition: AnyWorkflow },
+): Promise<StartedHandle> {
+  const field = "ctx.startWorkflow";
+  const checked = optionsObject(field, options, { known: [...START_KEYS, "signal"] });
+  const work = startWork(calls, { definition, input, options: checked }, { field, child: null });
+  const { name } = definition;
+  const { run, call } = calls.executor;
+  const operation: Operation = calls.create(countedAs("send", name), {
+    name,
+    work,
+    hooks: {
+      answered: (event) => {
+        const workflowId =
+          checked.workflowId ?? sentWorkflowId(call.copiedFrom(event) ?? run.runId, operation.key);
+        const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
+        const { runNumber, outcome } = checkSent(event, {
+          ...request,
+          historyLimits: call.historyLimits,
+        });
+        const started = outcome === "started";
+        const { now } = calls.executor;
+        const knownAt = (): number => now;
+        return new StartedHandle(calls, { definition, workflowId, runNumber, knownAt }, started);
+      },
+    },
+  });
+  return operation.promise as Promise<StartedHandle>;
+}
+
+/** `ctx.getRun`. */
+export function getOther(
+  calls: ScopeOperations,
+  idOrDefinition: string | AnyWorkflow,
+  id: string | undefined,
+): OtherRunHandle {
+  const definition = typeof idOrDefinition === "string" ? null : idOrDefinition;
+  const workflowId = typeof idOrDefinition === "string" ? idOrDefinition : id;
+  if (definition !== null) checkDefinition(definition, "ctx.getRun");
+  assertWellFormed(workflowId as string, "ctx.getRun: workflowId");
+  return new OtherRunHandle(calls, {
+    definition,
+    workflowId: workflowId as string,
+    runNumber: null,
+  });
+}
+
+/** Creates the operation that the end of a started child settles. */
+function awaitChild(
+  { executor }: ScopeOperations,
+  { key, name, scope, calledAt }: Operation,
+  {
+    workflowId,
+    child,
+    copied,
+  }: {
+    readonly workflowId: string;
+    readonly child: ChildPolicy;
+    readonly copied: CopiedChild | null;
+  },
+): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
+  // A fork may start a copied child again, so only its end gives a time.
+  let knownAt = copied === null ? executor.now : undefined;
+  const { promise } = executor.create({
+    key,
+    name,
+    scope,
+    calledAt,
+    work: { type: "child", child, copied },
+    hooks: {
+      answered: (event) => {
+        if (event.type !== "ChildEnded") return undefined;
+        knownAt = executor.now;
+        const { cancelledBy } = scope;
+        // The child was cancelled as requested.
+        if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
+        const last = decodeCommand(event.end, { group: 0, index: 0 });
+        return unwrapResult(workflowId, endingOf(event.status, last));
+      },
+    },
+  });
+  return { ended: promise, knownAt: () => knownAt };
+}
+
+/**
+ * Returns the leader's work for starting a run.
+ * @throws {InvalidArgumentError} for an invalid option.
+ */
+function startWork(
+  { executor }: ScopeOperations,
+  { definition, input, options = {}, scheduled }: StartArguments<SignalledOptions>,
+  { field, child }: { readonly field: string; readonly child: ChildPolicy | null },
+): SendWork {
+  const details = typeof definition === "string" ? undefined : checkDefinition(definition, field);
+  if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
+  const { payloadBytesMax: limitBytes } = executor.settings;
+  const inherited = executor.call.metadata;
+  const choices = startChoices(options, limitBytes, inherited?.own);
+  const encoded = encodedNow(input, { field: "input", limitBytes });
+  const signal = signalNow(options.signal, { field, limitBytes });
+  const prepare = async ({ run, key, owner, knownLevel }: SendOrigin): Promise<RunStart> => {
+    const found = await startable({ definition, details, input: encoded }, owner);
+    const workflow = inherited?.startsNoHandler ? withNoHandler(found.workflow) : found.workflow;
+    const request = await startRequest(workflow, found.input, {
+      choices,
+      signal:
+        signal &&
+        signalRequest(signal(), {
+          call: `${field}.signal`,
+          workflowName: found.workflow.name,
+          definition: details ?? owner.registry.get(found.workflow.name, found.workflow.version),
+          limitBytes: owner.payloadBytesMax,
+        }),
+      payloadBytesMax: owner.payloadBytesMax,
+      uuid: () => sentWorkflowId(run.runId, key),
+    });
+    const { workflowId, runId, runNumber } = run;
+    const ids = sendIds(runId, key);
+    return {
+      type: "RunStart",
+      ...request,
+      signal: firstSignal(request),
+      ...owner.historyLimits,
+      ...ids,
+      // A call to another run waits until all members have rules 1.
+      rules: rulesAt(Math.max(knownLevel, RULES_1_LEVEL)),
+      ...(child === null ? null : { parent: { workflowId, runId, runNumber, key } }),
+      ...(scheduled === undefined ? null : { scheduledTime: scheduled.time }),
+      ...(scheduled?.seed === undefined
+        ? null
+        : { runId: scheduledRunId(scheduled.seed, request, ids) }),
+    };
+  };
+  const starts = { workflowId: options.workflowId, definition };
+  // A schedule reports the error and retries by itself.
+  return { type: "send", child, starts, prepare, retries: scheduled === undefined };
+}
+
+/**
+ * Resolves the workflow and the input of a start.
+ * @throws {WorkflowNotRegisteredError} when no node has the workflow.
+ */
+async function startable(
+  {
+    definition,
+    details,
+    input,
+  }: {
+    readonly definition: AnyWorkflow | string;
+    readonly details: DefinitionDetails | undefined;
+    readonly input: () => Uint8Array;
+  },
+  owner: SendOwner,
+): Promise<NewestWorkflow> {
+  const value = decodePayload(input(), "input");
+  if (typeof definition === "string") return owner.client().newestOf(definition, value);
+  const { name, version } = definition;
+  if (details === undefined || !owner.knowsWorkflow(name, version)) {
+    throw new WorkflowNotRegisteredError({ name, version });
+  }
+  return { workflow: { name, version, ...details }, input: value };
+}
+
+function nameOf(definition: AnyWorkflow | string): string {
+  return typeof definition === "string" ? definition : definition.name;
+}
+
+/**
+ * Captures the signal of a start as it is now; undefined if there is none.
+ * @throws {InvalidArgumentError}
+ */
+function signalNow(
+  signal: SignalInput | undefined,
+  { field, limitBytes }: { readonly field: string; readonly limitBytes: number },
+): (() => SignalInput) | undefined {
+  if (signal === undefined) return undefined;
+  const known = ["name", "payload", "signalId"];
+  const { name, payload = null, signalId } = optionsObject(`${field}.signal`, signal, { known });
+  assertWellFormed(name, `${field}.signal: name`);
+  const encoded = encodedNow(payload, { field: `signal ${JSON.stringify(name)}`, limitBytes });
+  return () => ({ name, payload: decodePayload(encoded(), "signal"), signalId });
+}
+
+/** @throws {InvalidArgumentError} when `defineWorkflow` has not made it. */
+function checkDefinition(definition: AnyWorkflow, field: string): DefinitionDetails {
+  const details = definitionDetails(definition);
+  if (details !== undefined) return details;
+  throw new InvalidArgumentError({
+    field: `${field}: the workflow`,
+    expected: "a definition: what defineWorkflow() has returned",
+    found: describeValue(definition),
+  });
+}
+
+// Handles on other runs. Their calls are operations of the scope whose context returned the handle.
+
+/** The run that a handle is for. */
+interface OtherTarget {
+  /** Null if the run was named by its id alone. */
+  readonly definition: AnyWorkflow | null;
+  readonly workflowId: string;
+  /** Null for the newest one. */
+  readonly runNumber: number | null;
+  /** Tells that run from a later one with its number. */
+  readonly knownAt?: SendWork["knownAt"];
+}
+
+/** The handle of `ctx.getRun`. */
+class OtherRunHandle {
+  readonly workflowId: string;
+  readonly #calls: ScopeOperations;
+  readonly #target: OtherTarget;
+
+  constructor(calls: ScopeOperations, target: OtherTarget) {
+    this.#calls = calls;
+    this.#target = target;
+    this.workflowId = target.workflowId;
+  }
+
+  signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {
+    const { executor } = this.#calls;
+    executor.enter("signal of another run");
+    assertWellFormed(name, "signal: name");
+    const { signalId } = optionsObject("signal", options, { known: ["signalId"] });
+    if (signalId !== undefined) assertWellFormed(signalId, "signal.signalId");
+    const { definition } = this.#target;
+    const declared =
+      definition &&
+      declaredSchema(name, {
+        workflowName: definition.name,
+        signals: definitionDetails(definition)?.signals ?? null,
+      });
+    const field = `signal ${JSON.stringify(name)}`;
+    const { payloadBytesMax: limitBytes } = executor.settings;
+    const encoded = encodedNow(payload ?? null, { field, limitBytes });
+    const prepare = async ({ run, key, owner }: SendOrigin): Promise<Signal> => {
+      const receiver = definition === null ? this.#receiver(owner) : undefined;
+      const schema =
+        receiver === undefined
+          ? (declared ?? undefined)
+          : declaredSchema(name, { workflowName: receiver.name, signals: receiver.signals });
+      const checked = await withValidated(
+        { schema, field },
+        decodePayload(encoded(), field),
+        (value) => encodeChecked(value ?? null, { field, limitBytes: owner.payloadBytesMax }),
+      );
+      const ids = signalId === undefined ? sendIds(run.runId, key) : null;
+      return {
+        type: "Signal",
+        ...this.#ref(),
+        ...owner.historyLimits,
+        requestId: ids?.requestId ?? signalRequestId(signalId ?? ""),
+        name,
+        payload: checked.payload,
+        ...(ids === null ? { keepId: true } : null),
+      };
+    };
+    return this.#send(name, field, prepare);
+  }
+
+  cancel(options?: { reason?: string | undefined }): Promise<void> {
+    this.#calls.executor.enter("cancel of another run");
+    const { reason = "" } = optionsObject("cancel", options, { known: ["reason"] });
+    if (reason !== "") assertWellFormed(reason, "cancel.reason");
+    const prepare = ({ run, key }: SendOrigin): Promise<Cancel> => {
+      const { requestId } = sendIds(run.runId, key);
+      return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason });
+    };
+    return this.#send("cancel", "cancel", prepare);
+  }
+
+  /**
+   * Returns the definition of the called run, if the leader has it. Only the leader looks, and the
+   * history records its verdict, so a replay does not depend on the receiver.
+   */
+  #receiver(owner: SendOwner): RegisteredWorkflow | undefined {
+    const { registry } = owner;
+    const target = this.#ref();
+    const run = owner.targetRun(target);
+    if (run?.status !== "running" && target.runNumber === null) {
+      // A start that the caller has not awaited is applied before the signal.
+      for (const { work } of this.#calls.executor.operations.pending()) {
+        if (work.type !== "send" || work.starts?.workflowId !== this.workflowId) continue;
+        const { definition } = work.starts;
+        if (typeof definition === "string") return registry.newest(definition);
+        return registry.get(definition.name, definition.version);
+      }
+    }
+    return run && registry.get(run.workflowName, run.workflowVersion);
+  }
+
+  #send(name: string, call: string, prepare: SendWork["prepare"]): Promise<void> {
+    const { definition: workflow, workflowId, runNumber, knownAt } = this.#target;
+    const { historyLimits } = this.#calls.executor.call;
+    const answered = (event: Sent | ChildEnded): void => {
+      checkSent(event, { workflowId, runNumber, workflow, call, historyLimits });
+    };
+    const operation = this.#calls.create(countedAs("send", name), {
+      name,
+      work: { type: "send", child: null, prepare, knownAt },
+      hooks: { answered },
+    });
+    return operation.promise as Promise<void>;
+  }
+
+  #ref(): Pick<Signal, "workflowId" | "runNumber" | "follow" | "workflowName"> {
+    const { workflowId, runNumber, definition } = this.#target;
+    return {
+      workflowId,
+      runNumber,
+      ...(runNumber === null ? null : { follow: true }),
+      ...(definition === null ? null : { workflowName: definition.name }),
+    };
+  }
+}
+
+/** The handle that `ctx.startWorkflow` returns. */
+class StartedHandle extends OtherRunHandle {
+  readonly runNumber: number;
+  readonly started: boolean;
+
+  constructor(
+    calls: ScopeOperations,
+    target: OtherTarget & { readonly runNumber: number },
+    started: boolean,
+  ) {
+    super(calls, target);
+    this.runNumber = target.runNumber;
+    this.started = started;
+  }
+}
+
+/** The handle that `ctx.startChild` returns. */
+class ChildHandle extends OtherRunHandle {
+  readonly runNumber: number;
+  readonly #ended: Promise<unknown>;
+
+  /** `ended` is settled by the end of the child. */
+  constructor(
+    calls: ScopeOperations,
+    target: OtherTarget & { readonly runNumber: number },
+    ended: Promise<unknown>,
+  ) {
+    super(calls, target);
+    this.runNumber = target.runNumber;
+    this.#ended = ended;
+  }
+
+  waitForCompletion(options?: Record<never, never>): Promise<unknown> {
+    optionsObject("waitForCompletion of a child", options, { known: [] });
+    return this.#ended;
+  }
+}
+
+/** A call from one run to another. */
+interface RequestedCall {
+  readonly workflowId: string;
+  /** Null for the newest run. */
+  readonly runNumber: number | null;
+  /** Null for any workflow. */
+  readonly workflow: { readonly name: string; readonly version: number } | null;
+  /** Name of the call, for error messages. Only "cancel" succeeds on an ended run. */
+  readonly call: string;
+  readonly historyLimits: HistoryLimits;
+}
+
+/** Returns the Sent event if the call was accepted. Otherwise throws the error that an external caller would get. */
+export function checkSent(event: Sent | ChildEnded, request: RequestedCall): Sent {
+  invariant(event.type === "Sent", "a child ended before its start was answered");
+  const { workflowId, runNumber, workflow, call } = request;
+  switch (event.outcome) {
+    case "started":
+    case "existing":
+    case "done":
+    case "repeated":
+      return event;
+    case "alreadyRunning":
+    case "alreadyClosed":
+      throw new WorkflowAlreadyStartedError({ workflowId, status: event.status });
+    case "notFound":
+      throw new WorkflowNotFoundError({ workflowId, runNumber });
+    case "closed":
+      if (call === "cancel") return event;
+      throw new RunEndedError({ workflowId, call, status: event.status });
+    case "closing":
+      throw new RunEndedError({ workflowId, call, status: "about to end" });
+    case "historyLimit": {
+      const { historyLength, historyBytes } = event.full ?? { historyLength: 0, historyBytes: 0 };
+      throw new HistoryLimitError({
+        workflowId,
+        ...request.historyLimits,
+        historyLength,
+        historyBytes,
+      });
+    }
+    case "idConflict":
+    case "otherWorkflow": {
+      const { existing } = event;
+      const found = existing === null ? "another workflow" : named(existing);
+      const name =
+        workflow === null
+          ? "any workflow"
+          : `${JSON.stringify(workflow.name)} version ${workflow.version}`;
+      throw new WorkflowIdConflictError({ workflowId, existing: found, asked: name });
+    }
+    default:
+      return unreachable(event.outcome);
+  }
+}
+
+function named(workflow: { workflowName: string; workflowVersion: number }): string {
+  return `${JSON.stringify(workflow.workflowName)} version ${workflow.workflowVersion}`;
+}
+
+/**
+ * Encodes a value now and returns a getter for the bytes. If encoding fails, the getter throws. Only the leader calls it, so all nodes get
+ * the leader's error.
+ */
+export function encodedNow(
+  value: unknown,
+  { field, limitBytes }: { readonly field: string; readonly limitBytes: number },
+): () => Uint8Array {
+  try {
+    const payload = encodePayload(value, { field, limitBytes });
+    return () => payload;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}

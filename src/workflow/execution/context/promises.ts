@@ -1,0 +1,183 @@
+/** Durable promises, which are settled from outside the function: creating them, settling them from a run, and their ids. */
+
+import { createHash, timingSafeEqual } from "node:crypto";
+import { describeValue, optionsObject } from "../../../api/options.ts";
+import type { DurablePromise } from "../../../api/promise.ts";
+import { checkSchema, type StandardSchemaV1 } from "../../../api/standard-schema.ts";
+import {
+  InvalidArgumentError,
+  PromiseNotFoundError,
+  PromiseSettledError,
+} from "../../../errors/index.ts";
+import { assertWellFormed } from "../../../model/base/names.ts";
+import { isPromiseKey, parseOperationKey } from "../../../model/base/operation-key.ts";
+import {
+  type ChildEnded,
+  ID_BYTES,
+  type Outcome,
+  type PromiseSettled,
+  type Sent,
+} from "../../../model/commands/command.ts";
+import { failureOf } from "../../../model/failure.ts";
+import { decodeRunRecord } from "../../../model/run-record.ts";
+import { type RunName, runKey } from "../../../model/state/state-keys.ts";
+import { readValue } from "../../../model/state/state-rows.ts";
+import { decodePayload } from "../../../model/values/payload-codec.ts";
+import type { Duration } from "../../../util/duration.ts";
+import type { Operation, SendOrigin } from "../operation.ts";
+import { countedAs } from "../scope.ts";
+import { checkSent, encodedNow } from "./other-runs.ts";
+import { type ScopeOperations, waitWork } from "./scope-operations.ts";
+import { sendIds } from "./send-ids.ts";
+
+/** Options of `ctx.promise`. */
+export interface PromiseOptions {
+  readonly timeout?: Duration | undefined;
+  readonly schema?: StandardSchemaV1 | undefined;
+}
+
+/** `ctx.promise`. */
+export function makePromise<T>(
+  calls: ScopeOperations,
+  name: string,
+  options: PromiseOptions | undefined,
+): DurablePromise<T> {
+  assertWellFormed(name, "ctx.promise: name");
+  const field = "ctx.promise: options";
+  const { timeout, ...rest } = optionsObject(field, options, { known: ["timeout", "schema"] });
+  const schema = checkSchema(rest.schema, `${field}.schema`);
+  const work = waitWork("ctx.promise", timeout === undefined ? undefined : { timeout });
+  const { operations, run } = calls.executor;
+  // The schema of a promise that timed out or was cancelled stays: its link may settle a fork.
+  const forget = (value?: unknown): unknown => {
+    operations.promiseSchemas?.delete(key);
+    return value;
+  };
+  const hooks = schema && { map: forget, failed: forget };
+  const { key, promise }: Operation = calls.create(countedAs("promise", name), {
+    name,
+    work,
+    hooks,
+  });
+  operations.promised(key);
+  if (schema !== undefined) (operations.promiseSchemas ??= new Map()).set(key, schema);
+  const id = promiseId(run, key, schema !== undefined);
+  return Object.freeze({ id, value: promise as Promise<T> });
+}
+
+/** `ctx.resolvePromise`. */
+export function resolveOther(calls: ScopeOperations, id: string, value: unknown): Promise<void> {
+  const field = "ctx.resolvePromise: value";
+  const { payloadBytesMax: limitBytes } = calls.executor.settings;
+  const encoded = encodedNow(value, { field, limitBytes });
+  return settle(calls, id, () => {
+    const payload = encoded();
+    // A value that cannot be decoded again must not reach the log.
+    decodePayload(payload, field);
+    return { type: "value", payload };
+  });
+}
+
+/** `ctx.rejectPromise`. */
+export function rejectOther(calls: ScopeOperations, id: string, error: unknown): Promise<void> {
+  const outcome: Outcome = { type: "failure", failure: failureOf(error) };
+  return settle(calls, id, () => outcome);
+}
+
+/** Settles a promise of this run or another. The leader calls `outcomeOf`. */
+function settle(calls: ScopeOperations, id: string, outcomeOf: () => Outcome): Promise<void> {
+  const promise = parsePromiseId(id, "the id of the promise");
+  const { workflowId, runNumber, key: promiseKey } = promise;
+  const prepare = async ({ run, key, owner }: SendOrigin): Promise<PromiseSettled> => {
+    // The id arrived through the log, so the start of the run that made it is already applied.
+    const record = readValue(owner.state, runKey(promise), decodeRunRecord);
+    if (record === undefined || !isMadeBy(promise, record.runId)) throw new PromiseNotFoundError();
+    const { requestId } = sendIds(run.runId, key);
+    const settled = { type: "PromiseSettled", workflowId, runNumber, requestId } as const;
+    const outcome = promise.hasSchema
+      ? await owner.checkSettlement(promise, outcomeOf())
+      : outcomeOf();
+    return { ...settled, key: promiseKey, outcome };
+  };
+  const answered = (event: Sent | ChildEnded): void => {
+    if (event.type === "Sent" && event.outcome === "repeated") {
+      throw new PromiseSettledError({ workflowId, key: promiseKey });
+    }
+    const { historyLimits } = calls.executor.call;
+    const call = `settlement of ${promiseKey}`;
+    checkSent(event, { workflowId, runNumber, workflow: null, call, historyLimits });
+  };
+  const name = parseOperationKey(promiseKey).name ?? "";
+  const work = { type: "send", child: null, prepare, retries: promise.hasSchema } as const;
+  const operation = calls.create(countedAs("send", name), { name, work, hooks: { answered } });
+  return operation.promise as Promise<void>;
+}
+
+// A promise id is safe to put in a URL. It names the run and the promise's key, and has a token that proves that the run made it.
+//
+// Invariant: the id of one promise does not allow forging another. The token is derived from the run id, which no promise id reveals.
+// The token also covers the mark of a schema, so a caller cannot skip the check by removing it.
+
+/** A parsed promise id. */
+export interface NamedPromise extends RunName {
+  readonly key: string;
+  readonly token: Uint8Array;
+  /** The run's function must check a value first. Older members refuse such an id. */
+  readonly hasSchema: boolean;
+}
+
+const PREFIX = "rwp_";
+const FORM = /^rwp_[\w-]+$/;
+/** Cannot occur in a name or a workflow id. */
+const SEPARATOR = "\u0000";
+const SCHEMA_MARK = "s";
+
+/** Builds the id of a run's promise. */
+export function promiseId(
+  run: RunName & { readonly runId: Uint8Array },
+  key: string,
+  hasSchema: boolean,
+): string {
+  const name = [run.runNumber, key, run.workflowId, ...(hasSchema ? [SCHEMA_MARK] : [])].join(
+    SEPARATOR,
+  );
+  const bytes = Buffer.concat([tokenOf(run.runId, key, hasSchema), Buffer.from(name)]);
+  return PREFIX + bytes.toString("base64url");
+}
+
+/**
+ * Parses a promise id.
+ * @throws {InvalidArgumentError} when `promiseId` did not produce it.
+ */
+export function parsePromiseId(id: string, field: string): NamedPromise {
+  const input: unknown = id;
+  if (typeof input === "string" && FORM.test(input)) {
+    const bytes = Buffer.from(input.slice(PREFIX.length), "base64url");
+    const parts = bytes.toString("utf8", ID_BYTES).split(SEPARATOR);
+    const [number = "", key = "", workflowId = ""] = parts;
+    const runNumber = Number(number);
+    const hasSchema = parts[3] === SCHEMA_MARK;
+    if (parts.length === (hasSchema ? 4 : 3) && Number.isSafeInteger(runNumber) && runNumber > 0) {
+      const token = bytes.subarray(0, ID_BYTES);
+      if (isPromiseKey(key) && workflowId !== "")
+        return { workflowId, runNumber, key, token, hasSchema };
+    }
+  }
+  throw new InvalidArgumentError({
+    field,
+    expected: "the whole id of a promise, as ctx.promise gives it",
+    // Omit the text: a reader of the logs could reconstruct the id from it.
+    found:
+      typeof input === "string" ? `a text of ${input.length} characters` : describeValue(input),
+  });
+}
+
+/** True when the run with this id has made the promise. */
+export function isMadeBy({ key, token, hasSchema }: NamedPromise, runId: Uint8Array): boolean {
+  return timingSafeEqual(tokenOf(runId, key, hasSchema), token);
+}
+
+function tokenOf(runId: Uint8Array, key: string, hasSchema: boolean): Uint8Array {
+  const signed = hasSchema ? key + SEPARATOR + SCHEMA_MARK : key;
+  return createHash("sha256").update(runId).update(signed).digest().subarray(0, ID_BYTES);
+}

@@ -1,0 +1,122 @@
+/**
+ * Query handlers of a run's function, which read its local state, and the code that calls them.
+ *
+ * Invariant: a query changes nothing. It runs between two turns, context calls are refused meanwhile, and conditions are not evaluated
+ * after it.
+ */
+import { types } from "node:util";
+import {
+  HandlerNotFoundError,
+  InvalidArgumentError,
+  QueryFailedError,
+} from "../../../errors/index.ts";
+import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
+import { SmallMap } from "../../../util/small-map.ts";
+import type { RunExecutor } from "../executor.ts";
+import type { Scope } from "../scope.ts";
+import type { ScopeOperations } from "./scope-operations.ts";
+
+/** The handler for one query name. */
+interface QueryHandler {
+  /** The scope that registered it. The handler is removed when the scope ends. */
+  readonly scope: Scope;
+  readonly answer: (input: unknown) => unknown;
+}
+
+/** A query, or the validation of an update. */
+export interface Question {
+  readonly type: "query" | "validation";
+  readonly name: string;
+  /** An encoded payload. */
+  readonly input: Uint8Array;
+  /** Also follow the run across continue-as-new. @defaultValue false */
+  readonly follow?: boolean | undefined;
+}
+
+/** Answer of a run that is about to continue as new: ask the next run. Unambiguous, because no payload is empty. */
+export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
+
+/** The query handlers of one run on this node. */
+export class Queries {
+  readonly #handlers = new SmallMap<QueryHandler>();
+
+  /** Names that have a handler, in alphabetical order. */
+  names(): string[] {
+    return Array.from(this.#handlers, ([name]) => name).toSorted();
+  }
+
+  /** The handler of a name. */
+  get(name: string): QueryHandler | undefined {
+    return this.#handlers.get(name);
+  }
+
+  /** @throws {InvalidArgumentError} when the name has a handler. */
+  handle(name: string, handler: QueryHandler): void {
+    if (this.#handlers.has(name)) {
+      throw new InvalidArgumentError({
+        field: "ctx.onQuery: name",
+        expected: "a query that has no handler",
+        found: JSON.stringify(name),
+      });
+    }
+    this.#handlers.set(name, handler);
+  }
+
+  /** Removes the handlers of a scope. */
+  scopeEnded(scope: Scope): void {
+    for (const [name, handler] of this.#handlers) {
+      if (handler.scope === scope) this.#handlers.delete(name);
+    }
+  }
+
+  clear(): void {
+    this.#handlers.clear();
+  }
+}
+
+/** `ctx.onQuery`. */
+export function handleQueries(
+  { executor, scope }: ScopeOperations,
+  name: string,
+  answer: (input: never) => unknown,
+): void {
+  if (executor.isDropped) return;
+  executor.queries.handle(name, { scope, answer: answer as (input: unknown) => unknown });
+}
+
+/**
+ * Runs a query and returns the encoded answer. The run must be between two turns.
+ * @throws {HandlerNotFoundError}
+ * @throws {QueryFailedError}
+ */
+export function answerQuery(executor: RunExecutor, question: Question): Uint8Array {
+  const { name, input, follow = false } = question;
+  const { workflowId } = executor.run;
+  // Only the next run reflects the messages that were sent meanwhile.
+  if (follow && executor.ending?.type === "RunContinueAsNew") return QUERY_NEXT_RUN;
+  const handler = executor.queries.get(name);
+  if (handler === undefined) {
+    const known = executor.queries.names();
+    const call = `query ${JSON.stringify(name)}`;
+    throw new HandlerNotFoundError({ workflowId, call, known, hasBegun: executor.call.isCalled });
+  }
+  const field = `answer of query ${JSON.stringify(name)}`;
+  const limitBytes = executor.settings.payloadBytesMax;
+  try {
+    const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
+    const answer = executor.callBetweenTurns(() => handler.answer(decodedInput));
+    return encodeChecked(assertNoPromise(answer, field), { field, limitBytes }).payload;
+  } catch (cause) {
+    throw new QueryFailedError({ workflowId, queryName: name, cause });
+  }
+}
+
+/** @throws {InvalidArgumentError} when a user function that must be synchronous returned a promise. */
+export function assertNoPromise(answer: unknown, field: string): unknown {
+  if (!types.isPromise(answer)) return answer;
+  answer.catch(() => {
+    // The result comes too late to be used.
+  });
+  const expected = "returned synchronously";
+  throw new InvalidArgumentError({ field, expected, found: "a promise" });
+}

@@ -1,0 +1,408 @@
+/** RunContext is the `ctx` of a workflow function, one per scope. It turns calls into operations. */
+
+import type { AttributeChanges } from "../../../api/attributes.ts";
+import type {
+  ReplicatedVar,
+  RunHistory,
+  ScopeOptions,
+  SignalHandler,
+  StepFn,
+  StepOptions,
+} from "../../../api/context.ts";
+import type { AnyWorkflow, InputOf, OutputOf, SignalsOf } from "../../../api/definition.ts";
+import type { Metadata } from "../../../api/description.ts";
+import type { None } from "../../../api/messages.ts";
+import { NO_METADATA } from "../../../api/metadata.ts";
+import { describeValue } from "../../../api/options.ts";
+import type {
+  ChildOptions,
+  ChildRun,
+  InnerStartOptions,
+  OtherRun,
+  ParentRun,
+  StartedRun,
+} from "../../../api/other-runs.ts";
+import type { DurablePromise } from "../../../api/promise.ts";
+import type { SignalOfStart, StartArgs } from "../../../api/run.ts";
+import type { Saga, SagaStepOptions } from "../../../api/saga.ts";
+import type {
+  ContinueAsNewOptions,
+  TypedWorkflowContext,
+  UpdateHandler,
+} from "../../../api/typed-context.ts";
+import { InvalidArgumentError } from "../../../errors/index.ts";
+import { assertWellFormed } from "../../../model/base/names.ts";
+import { type Duration, parseTimeLeft, timeToMs } from "../../../util/duration.ts";
+import type { Logger } from "../../../util/logger.ts";
+import { hexOfId } from "../../../util/slab.ts";
+import { catchRejection } from "../../../util/thenable.ts";
+import type { RunExecutor } from "../executor.ts";
+import { countedAs, handlersAround, type RunRandom, type Scope } from "../scope.ts";
+import { AgentSupport } from "./agent-support.ts";
+import { setAttributes } from "./attributes.ts";
+import type { GraphSupport } from "./graph-support.ts";
+import { getOther, type ScheduledStart, startChild, startOther } from "./other-runs.ts";
+import { makePromise, type PromiseOptions, rejectOther, resolveOther } from "./promises.ts";
+import { handleQueries } from "./queries.ts";
+import { openVariable } from "./replicated-var.ts";
+import { runSaga, type SagaRun } from "./saga.ts";
+import { checkConcurrency, copyItems, runMap, runScope, scopeBounds } from "./scope-and-map.ts";
+import { assertFunction, ScopeOperations } from "./scope-operations.ts";
+import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
+import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
+
+/** The context of one scope of a run. */
+export class RunContext implements TypedWorkflowContext<unknown, None, None, None> {
+  readonly workflowId: string;
+  readonly runId: string;
+  readonly runNumber: number;
+  readonly workflowName: string;
+  readonly workflowVersion: number;
+  readonly #executor: RunExecutor;
+  readonly #scope: Scope;
+  readonly #calls: ScopeOperations;
+  /** The enclosing saga; null if there is none. */
+  readonly #saga: SagaRun | null;
+
+  /** `outer` holds the values inherited from an enclosing context, if there is one. */
+  constructor(
+    executor: RunExecutor,
+    scope: Scope,
+    outer: { readonly runId: string; readonly saga: SagaRun | null } | null = null,
+  ) {
+    const { run } = executor;
+    this.#saga = outer?.saga ?? null;
+    this.#executor = executor;
+    this.#scope = scope;
+    this.#calls = new ScopeOperations(executor, scope);
+    this.workflowId = run.workflowId;
+    this.runId = outer?.runId ?? hexOfId(executor.runId);
+    this.runNumber = run.runNumber;
+    this.workflowName = run.workflowName;
+    this.workflowVersion = run.workflowVersion;
+  }
+
+  get logger(): Logger {
+    return this.#executor.logger;
+  }
+
+  get metadata(): Metadata {
+    return this.#executor.call.metadata?.shown ?? NO_METADATA;
+  }
+
+  get history(): RunHistory {
+    const { consumedThrough, historyBytes, continuation } = this.#executor;
+    return Object.freeze({
+      length: consumedThrough + 1,
+      bytes: historyBytes,
+      continueAsNewSuggested: continuation.isSuggested,
+    });
+  }
+
+  get allHandlersFinished(): () => boolean {
+    const { signals } = this.#executor;
+    const own = handlersAround(this.#scope);
+    return () => signals.running <= own;
+  }
+
+  get abortSignal(): AbortSignal {
+    return this.#scope.abortSignal((error) => {
+      this.#executor.listenerFailed(error);
+    });
+  }
+
+  whenLive(fn: () => void): void {
+    this.#executor.enter("ctx.whenLive()");
+    assertFunction(fn, "ctx.whenLive: fn");
+    callWhenLive(this.#executor, fn);
+  }
+
+  now(): number {
+    // Predicates and queries may read the time, although they may not use the rest of the context.
+    const { state } = this.#executor;
+    if (state !== "evaluating" && state !== "querying") this.#executor.enter("ctx.now()");
+    return this.#executor.now;
+  }
+
+  random(): number {
+    this.#executor.enter("ctx.random()");
+    return this.#scopeRandom().random();
+  }
+
+  uuid(): string {
+    this.#executor.enter("ctx.uuid()");
+    return this.#scopeRandom().uuid();
+  }
+
+  step<T>(name: string, fn: StepFn<T>, options?: SagaStepOptions<T>): Promise<T> {
+    this.#executor.enter("ctx.step()");
+    assertWellFormed(name, "ctx.step: name");
+    if (this.#saga !== null) return this.#saga.step(this.#calls, { name, fn, options });
+    const work = this.#executor.steps.work("ctx.step", fn, options);
+    return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
+  }
+
+  replicatedVar<T>(
+    name: string,
+    initial: T | StepFn<T>,
+    options?: StepOptions,
+  ): Promise<ReplicatedVar<T>> {
+    this.#executor.enter("ctx.replicatedVar()");
+    assertWellFormed(name, "ctx.replicatedVar: name");
+    return openVariable<T>(this.#calls, name, { initial, options });
+  }
+
+  sleep(duration: Duration): Promise<void> {
+    this.#executor.enter("ctx.sleep()");
+    const durationMs = parseTimeLeft(duration, "ctx.sleep: duration");
+    return this.#calls.create("sleep", {
+      name: "sleep",
+      work: { type: "timer", due: { durationMs } },
+    }).promise as Promise<void>;
+  }
+
+  sleepUntil(time: Date | number): Promise<void> {
+    this.#executor.enter("ctx.sleepUntil()");
+    const input: unknown = timeToMs(time);
+    // Numbers only: Math.ceil treats null as 0, and throws a TypeError for a bigint.
+    const deadlineMs = typeof input === "number" ? Math.max(0, Math.ceil(input)) : Number.NaN;
+    if (!Number.isSafeInteger(deadlineMs)) {
+      throw new InvalidArgumentError({
+        field: "ctx.sleepUntil: time",
+        expected: "a valid Date or ms since 1970",
+        found: describeValue(input),
+      });
+    }
+    return this.#calls.create("sleep", {
+      name: "sleep",
+      work: { type: "timer", due: { deadlineMs } },
+    }).promise as Promise<void>;
+  }
+
+  condition(predicate: () => boolean): Promise<true>;
+  condition(predicate: () => boolean, options: { timeout: Duration }): Promise<boolean>;
+  condition(predicate: () => boolean, options?: { timeout: Duration }): Promise<boolean> {
+    this.#executor.enter("ctx.condition()");
+    return waitForCondition(this.#calls, predicate, options);
+  }
+
+  waitForSignal<P = unknown>(name: string): Promise<P>;
+  waitForSignal<P = unknown>(name: string, options: { timeout: Duration }): Promise<P | undefined>;
+  waitForSignal<P = unknown>(
+    name: string,
+    options?: { timeout: Duration },
+  ): Promise<P | undefined> {
+    this.#executor.enter("ctx.waitForSignal()");
+    return waitForSignal<P>(this.#calls, name, options);
+  }
+
+  onSignal<P = unknown>(
+    name: string,
+    handler: SignalHandler<this, P> | SignalHandler<this, P>["handle"],
+  ): void {
+    this.#executor.enter("ctx.onSignal()");
+    assertWellFormed(name, "ctx.onSignal: name");
+    const { handle, isExclusive } = checkSignalHandler(handler);
+    const call = (scope: Scope, payload: unknown) => handle(this.#nested(scope), payload as P);
+    handleSignals(this.#calls, name, { handle: call, isExclusive });
+  }
+
+  scope<T>(name: string, fn: (ctx: this) => Promise<T>, options?: ScopeOptions): Promise<T> {
+    this.#executor.enter("ctx.scope()");
+    assertWellFormed(name, "ctx.scope: name");
+    assertFunction(fn, "ctx.scope: fn");
+    const run = (scope: Scope): Promise<T> => fn(this.#nested(scope));
+    const running = runScope(this.#calls, { name, run, ...scopeBounds(options) });
+    return this.#executor.trackPart(running, this.#calls.scope);
+  }
+
+  map<Item, T>(
+    name: string,
+    items: readonly Item[],
+    fn: (ctx: this, item: Item, index: number) => Promise<T>,
+    options?: { concurrency?: number | undefined },
+  ): Promise<T[]> {
+    this.#executor.enter("ctx.map()");
+    assertWellFormed(name, "ctx.map: name");
+    assertFunction(fn, "ctx.map: fn");
+    const mapped = runMap<Item, T>(this.#calls, {
+      name,
+      items: copyItems(items),
+      concurrency: checkConcurrency(options),
+      run: (scope, item, index) => fn(this.#nested(scope), item, index),
+    });
+    return this.#executor.trackPart(mapped, this.#calls.scope);
+  }
+
+  promise<T = unknown>(name: string, options?: PromiseOptions): DurablePromise<T> {
+    this.#executor.enter("ctx.promise()");
+    return makePromise<T>(this.#calls, name, options);
+  }
+
+  resolvePromise(promiseId: string, value?: unknown): Promise<void> {
+    this.#executor.enter("ctx.resolvePromise()");
+    return resolveOther(this.#calls, promiseId, value);
+  }
+
+  rejectPromise(promiseId: string, error: Error): Promise<void> {
+    this.#executor.enter("ctx.rejectPromise()");
+    return rejectOther(this.#calls, promiseId, error);
+  }
+
+  patched(id: string): Promise<boolean> {
+    this.#executor.enter("ctx.patched()");
+    assertWellFormed(id, "ctx.patched: id");
+    return this.#executor.patches.isPatched(id);
+  }
+
+  setAttributes(changes: AttributeChanges): Promise<void> {
+    this.#executor.enter("ctx.setAttributes()");
+    return setAttributes(this.#calls, changes);
+  }
+
+  get parent(): ParentRun | null {
+    const { parent } = this.#executor.call;
+    if (parent === null) return null;
+    const { workflowId, runNumber } = parent;
+    return Object.freeze({ workflowId, runNumber });
+  }
+
+  get scheduledTime(): number | null {
+    return this.#executor.call.scheduledTime;
+  }
+
+  /** Only the interpreter of graphs calls it, once. */
+  graphHost(): GraphSupport {
+    return this.#executor.graphHost();
+  }
+
+  /** Only built-in workflows read it. */
+  get replayRules(): number {
+    return this.#executor.call.rules;
+  }
+
+  /** Only `durable` of raftwork/ai calls it. */
+  agentHost(): AgentSupport {
+    return AgentSupport.of(this.#executor);
+  }
+
+  /** Starts a child by workflow name for a scheduled time. Only the built-in schedule workflow calls it. */
+  startScheduled(
+    workflowName: string,
+    input: unknown,
+    { scheduled, ...options }: ChildOptions & { readonly scheduled: ScheduledStart },
+  ): Promise<ChildRun> {
+    this.#executor.enter("ctx.startScheduled()");
+    const fields = { definition: workflowName, input, options, scheduled };
+    const child: unknown = startChild(this.#calls, fields);
+    return child as Promise<ChildRun>;
+  }
+
+  startChild<W extends AnyWorkflow>(
+    definition: W,
+    ...args: StartArgs<InputOf<W>, ChildOptions>
+  ): Promise<ChildRun<W>> {
+    this.#executor.enter("ctx.startChild()");
+    const [input, options] = args as [unknown, ChildOptions?];
+    const child: unknown = startChild(this.#calls, { definition, input, options });
+    return child as Promise<ChildRun<W>>;
+  }
+
+  runChild<W extends AnyWorkflow>(
+    definition: W,
+    ...args: StartArgs<InputOf<W>, ChildOptions>
+  ): Promise<OutputOf<W>> {
+    const run = async (): Promise<OutputOf<W>> => {
+      const child = await this.startChild(definition, ...args);
+      return child.waitForCompletion();
+    };
+    return this.#executor.trackPart(run(), this.#calls.scope);
+  }
+
+  startWorkflow<W extends AnyWorkflow>(
+    definition: W,
+    ...args: StartArgs<InputOf<W>, InnerStartOptions & SignalOfStart<SignalsOf<W>>>
+  ): Promise<StartedRun<SignalsOf<W>>> {
+    this.#executor.enter("ctx.startWorkflow()");
+    const [input, options] = args as [unknown, InnerStartOptions?];
+    const started: unknown = startOther(this.#calls, { definition, input, options });
+    return started as Promise<StartedRun<SignalsOf<W>>>;
+  }
+
+  getRun(workflowId: string): OtherRun;
+  getRun<W extends AnyWorkflow>(definition: W, workflowId: string): OtherRun<SignalsOf<W>>;
+  getRun(idOrDefinition: string | AnyWorkflow, workflowId?: string): unknown {
+    this.#executor.enter("ctx.getRun()");
+    return getOther(this.#calls, idOrDefinition, workflowId);
+  }
+
+  saga<T>(name: string, fn: (saga: Saga & this) => Promise<T>): Promise<T> {
+    this.#executor.enter("ctx.saga()");
+    assertWellFormed(name, "ctx.saga: name");
+    assertFunction(fn, "ctx.saga: fn");
+    const run = (scope: Scope, saga: SagaRun): Promise<T> => fn(this.#nested(scope, saga));
+    return runSaga(this.#calls, { name, outer: this.#saga, run });
+  }
+
+  addCompensation(name: string, fn: StepFn<void>, options?: StepOptions): void {
+    this.#executor.enter("saga.addCompensation()");
+    assertWellFormed(name, "saga.addCompensation: name");
+    if (this.#saga !== null) {
+      this.#saga.add(this.#calls, name, [fn, options]);
+      return;
+    }
+    throw new InvalidArgumentError({
+      field: "ctx.addCompensation",
+      expected: "the context that ctx.saga gives to its function",
+      found: "another context",
+    });
+  }
+
+  onQuery(name: string, answer: (input: never) => unknown): void {
+    this.#executor.enter("ctx.onQuery()");
+    assertWellFormed(name, "ctx.onQuery: name");
+    assertFunction(answer, "ctx.onQuery: answer");
+    handleQueries(this.#calls, name, answer);
+  }
+
+  onUpdate(name: string, handler: UpdateHandler<this, (input: never) => unknown>): void {
+    this.#executor.enter("ctx.onUpdate()");
+    assertWellFormed(name, "ctx.onUpdate: name");
+    checkUpdateHandler(handler);
+    const { handle, validate, exclusive } = handler as UpdateFunctions<this>;
+    const call = (scope: Scope, input: unknown): unknown => handle(this.#nested(scope), input);
+    handleUpdates(this.#calls, name, { validate, handle: call, isExclusive: exclusive === true });
+  }
+
+  continueAsNew(input?: unknown, options?: ContinueAsNewOptions): Promise<never> {
+    this.#executor.enter("ctx.continueAsNew()");
+    return this.#executor.continuation.request(this.#scope, input, options);
+  }
+
+  #scopeRandom(): RunRandom {
+    const { earlierRandom } = this.#executor.call;
+    const runId = earlierRandom === null ? this.runId : Buffer.from(earlierRandom).toString("hex");
+    return this.#scope.randomGenerator(runId);
+  }
+
+  /** Creates the context of a nested scope, with the same type as this one. */
+  #nested(scope: Scope, saga: SagaRun | null = this.#saga): this {
+    return new RunContext(this.#executor, scope, { runId: this.runId, saga }) as this;
+  }
+}
+
+/**
+ * `ctx.whenLive`: calls `fn` only while the run is live, not on replay or on other nodes. The workflow's control flow must not depend on
+ * it. `fn` may use only the time from the context.
+ */
+function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
+  if (!executor.isLive) return;
+  const failed = (error: unknown): void => {
+    executor.logger.warn({ err: error }, "a function passed to ctx.whenLive threw");
+  };
+  try {
+    catchRejection(executor.callBetweenTurns(fn), failed);
+  } catch (error) {
+    failed(error);
+  }
+}

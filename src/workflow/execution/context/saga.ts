@@ -1,0 +1,249 @@
+/**
+ * SagaRun undoes a part of a run when that part fails: its compensations run as steps, newest first, in a scope shielded from
+ * cancellation.
+ *
+ * Invariants: no compensation runs while a step of the saga is in progress, and no step starts once the saga is being undone. A nested
+ * saga undoes itself first; if it has completed, it is undone with the outer one.
+ */
+import type { StepFn, StepOptions } from "../../../api/context.ts";
+import type { SagaStepOptions } from "../../../api/saga.ts";
+import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
+import { isInstance } from "../../../model/failure.ts";
+import { SagaCleanUp } from "../clean-up.ts";
+import type { StepWork } from "../operation.ts";
+import { suppressUnhandled } from "../promise-listeners.ts";
+import { countedAs, type Scope } from "../scope.ts";
+import { notedForAgents } from "./agent-support.ts";
+import { runScope } from "./scope-and-map.ts";
+import { assertFunction, ScopeOperations } from "./scope-operations.ts";
+
+/** Arguments of one saga step. */
+interface SagaStep<T> {
+  readonly name: string;
+  readonly fn: StepFn<T>;
+  readonly options: SagaStepOptions<T> | undefined;
+}
+
+/** A step that undoes something. */
+interface Compensation {
+  readonly name: string;
+  readonly work: StepWork;
+}
+
+/** What a graph adds to an undo, which may span several runs. */
+export interface UndoHooks {
+  /** Errors of the compensations in earlier runs. */
+  readonly errors: readonly Error[];
+  /** Called once nothing is in progress. It may add compensations. */
+  left(): Promise<void>;
+  /** Called between two compensations, with the number still to run and the errors so far. It may throw to end the undo. */
+  between(remaining: number, errors: readonly Error[]): void;
+}
+
+/** The compensations of one saga. */
+export class SagaRun {
+  readonly #name: string;
+  /** The saga around this one. */
+  readonly #outer: SagaRun | null;
+  #compensations: Compensation[] = [];
+  #hasCompleted = false;
+  /** Null in a run of replay rules 2, whose sagas have a SagaCleanUp. */
+  readonly #earlier: EarlierCleanUp | null;
+
+  constructor(name: string, outer: SagaRun | null, rules: number) {
+    this.#name = name;
+    this.#outer = outer;
+    this.#earlier = rules < 2 ? new EarlierCleanUp(outer === null ? null : outer.#earlier) : null;
+  }
+
+  /** `ctx.step` in a saga. */
+  step<T>(calls: ScopeOperations, { name, fn, options }: SagaStep<T>): Promise<T> {
+    const { steps } = calls.executor;
+    const { compensate, ...stepOptions } = options ?? {};
+    const plain = steps.work("saga.step", fn, options && stepOptions);
+    if (compensate !== undefined) assertFunction(compensate, "saga.step: options.compensate");
+    const failedWith = this.#earlier?.failedWith ?? null;
+    if (failedWith !== null) return suppressUnhandled(Promise.reject(failedWith));
+    const inSaga = compensate === undefined ? "plain" : "undoable";
+    const work: StepWork = this.#earlier === null ? { ...plain, inSaga } : plain;
+    const { promise } = calls.create(countedAs("step", name), { name, work });
+    const step = (promise as Promise<T>).then((result) => {
+      if (this.#earlier === null && calls.scope.cancelledBy !== null) calls.scope.succeededLate();
+      if (compensate === undefined) return result;
+      const undo: StepFn<void> = (context) => compensate(result, context);
+      const undoOptions = { ...stepOptions, semantics: "atLeastOnce" } as const;
+      this.#record({ name, work: steps.work("saga.step", undo, undoOptions) });
+      return result;
+    });
+    this.#earlier?.trackStep(promise);
+    return suppressUnhandled(step);
+  }
+
+  /** `saga.addCompensation`. */
+  add(calls: ScopeOperations, name: string, args: [StepFn<void>, StepOptions | undefined]): void {
+    const [fn, options] = args;
+    const work = calls.executor.steps.work("saga.addCompensation", fn, options);
+    this.#record({ name, work });
+  }
+
+  /** Runs a saga inside this one. */
+  runInner<T>(saga: SagaRun, run: () => Promise<T>): Promise<T> {
+    const running = run();
+    const completed = running.then((result) => {
+      for (const compensation of saga.#compensations) this.#record(compensation);
+      saga.#hasCompleted = true;
+      return result;
+    });
+    this.#earlier?.trackSaga(running);
+    return completed;
+  }
+
+  /**
+   * Undoes what was done in the scope of `calls`, because of `cause`.
+   *
+   * @throws {SagaFailedError} when something could not be undone.
+   */
+  async undo(
+    { executor, scope }: ScopeOperations,
+    cause: unknown,
+    hooks?: UndoHooks,
+  ): Promise<void> {
+    const what = `Saga ${JSON.stringify(this.#name)}`;
+    const failedWith = new CancelledError({ what, reason: "a part of it has failed" });
+    if (this.#earlier === null) await scope.saga?.leave(failedWith);
+    else {
+      this.#earlier.failedWith = failedWith;
+      await Promise.allSettled(this.#earlier.steps);
+      executor.operations.cancel(scope, failedWith);
+      await Promise.allSettled(this.#earlier.sagas);
+    }
+    if (hooks !== undefined) await hooks.left();
+    const compensations = this.#compensations.toReversed();
+    const inner = [...(scope.saga?.innerFailures ?? [])].filter((error) => error !== cause);
+    const errors = [...(hooks?.errors ?? []), ...inner.flatMap((error) => error.errors)];
+    const run = async (shielded: Scope): Promise<void> => {
+      const calls = new ScopeOperations(executor, shielded);
+      for (const [at, { name, work }] of compensations.entries()) {
+        if (at > 0) hooks?.between(compensations.length - at, errors);
+        try {
+          await calls.create(countedAs("step", name), { name, work }).promise;
+        } catch (error) {
+          errors.push(error as Error);
+        }
+      }
+    };
+    const shield = { name: "undo", run, isShielded: true, timeoutMs: null, isInner: true };
+    if (compensations.length > 0) await runScope(new ScopeOperations(executor, scope), shield);
+    if (errors.length === 0) return;
+    throw notedForAgents(executor, new SagaFailedError({ sagaName: this.#name, errors, cause }));
+  }
+
+  /** A step may succeed after its saga has completed. The saga around that one then compensates it. */
+  #record(compensation: Compensation): void {
+    const isPassedOn = this.#hasCompleted && this.#earlier === null;
+    if (isPassedOn && this.#outer !== null) this.#outer.#record(compensation);
+    else this.#compensations.push(compensation);
+  }
+}
+
+/** One `ctx.saga`. */
+export interface SagaCall<T> {
+  readonly name: string;
+  /** The saga around it; null when there is none. */
+  readonly outer: SagaRun | null;
+  readonly run: (scope: Scope, saga: SagaRun) => Promise<T>;
+}
+
+/** Runs a saga as a scope inside that of the calls. */
+export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCall<T>): Promise<T> {
+  const { executor } = calls;
+  const { rules, isCleaningUp } = executor.call;
+  if (isCleaningUp && calls.scope.shieldBelow(null) === null && calls.scope.cancelledBy === null) {
+    return forever();
+  }
+  const saga = new SagaRun(name, outer, rules);
+  const runOrUndo = async (scope: Scope): Promise<T> => {
+    const cleanUp = rules < 2 ? null : new SagaCleanUp(executor, scope);
+    try {
+      if (cleanUp === null) return await run(scope, saga);
+      const result = await Promise.race([run(scope, saga), cleanUp.interrupted]);
+      if (scope.hasLateResult || cleanUp.isLeft) throw scope.cancelledBy;
+      if (executor.fork?.undone.has(scope.path) === true) throw executor.fork.undoneError;
+      return result;
+    } catch (error) {
+      // Continue-as-new is not a failure: the next run builds on the completed steps.
+      if (isInstance(error, WorkflowContinuedError)) throw error;
+      await saga.undo(new ScopeOperations(executor, scope), error);
+      throw error;
+    } finally {
+      cleanUp?.close();
+    }
+  };
+  const runWatched = (scope: Scope): Promise<T> =>
+    runOrUndo(scope).catch((error: unknown) => {
+      if (isInstance(error, SagaFailedError) && isTooLate(calls)) {
+        executor.cleanUp.uncaught(error, calls.scope);
+      }
+      if (scope.saga?.isAbandoned === true && calls.scope.cancelledBy === null) return forever();
+      if (executor.fork === null || error !== executor.fork.undoneError) throw error;
+      // The error that ended the old run comes first.
+      return executor.cleanUp
+        .undone()
+        .then(() => (executor.call.isCleaningUp ? forever() : Promise.reject(error)));
+    });
+  const bounds = { isShielded: false, timeoutMs: null };
+  const runIt = (): Promise<T> =>
+    runScope(calls, { name, run: rules < 2 ? runOrUndo : runWatched, ...bounds });
+  const promise = outer === null ? runIt() : outer.runInner(saga, runIt);
+  return executor.trackPart(promise, calls.scope);
+}
+
+/** True if the error of a saga comes too late to change how the function, or the saga around it, ends. */
+function isTooLate({ executor, scope }: ScopeOperations): boolean {
+  for (let { saga } = scope; saga !== null; saga = saga.outer) if (saga.isLeft) return true;
+  return executor.call.isCleaningUp;
+}
+
+/** Never settles. Not `NEVER`, which would keep its listeners in memory. */
+function forever(): Promise<never> {
+  return new Promise(() => {});
+}
+
+/** What a saga of replay rules 0 and 1 waits for: the promises of its steps and inner sagas, which a cancellation rejects at once. */
+class EarlierCleanUp {
+  /** Pending steps, including those of nested sagas. */
+  readonly steps = new Set<Promise<unknown>>();
+  readonly sagas = new Set<Promise<unknown>>();
+  readonly #outer: EarlierCleanUp | null;
+  #failedWith: CancelledError | null = null;
+
+  constructor(outer: EarlierCleanUp | null) {
+    this.#outer = outer;
+  }
+
+  /** Error for steps that are called after this saga or an enclosing one has failed; null until then. */
+  get failedWith(): CancelledError | null {
+    return this.#failedWith ?? this.#outer?.failedWith ?? null;
+  }
+
+  set failedWith(error: CancelledError | null) {
+    this.#failedWith = error;
+  }
+
+  trackStep(step: Promise<unknown>): void {
+    keepWhilePending(this.steps, step);
+    this.#outer?.trackStep(step);
+  }
+
+  trackSaga(saga: Promise<unknown>): void {
+    keepWhilePending(this.sagas, saga);
+  }
+}
+
+function keepWhilePending(pending: Set<Promise<unknown>>, promise: Promise<unknown>): void {
+  pending.add(promise);
+  const forget = (): void => {
+    pending.delete(promise);
+  };
+  promise.then(forget, forget);
+}

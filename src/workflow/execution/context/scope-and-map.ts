@@ -1,0 +1,200 @@
+/** `ctx.scope` and `ctx.map`: named parts of a run whose operations have their own keys and are cancelled together. */
+import type { ScopeOptions } from "../../../api/context.ts";
+import { describeValue, optionsObject } from "../../../api/options.ts";
+import { checkedSignal } from "../../../api/start-request.ts";
+import {
+  CancelledError,
+  InvalidArgumentError,
+  SagaFailedError,
+  ScopeTimeoutError,
+} from "../../../errors/index.ts";
+import { isInstance } from "../../../model/failure.ts";
+import { parseTimeLeft } from "../../../util/duration.ts";
+import type { RunExecutor } from "../executor.ts";
+import { NEVER, type Operation } from "../operation.ts";
+import { countedAs, type Scope, scopeSegment } from "../scope.ts";
+import type { ScopeOperations } from "./scope-operations.ts";
+import { checkBoolean } from "./scope-operations.ts";
+
+/** What cancels a scope, and whether it is shielded from its parent's cancellation. */
+export interface ScopeBounds {
+  readonly isShielded: boolean;
+  readonly timeoutMs: number | null;
+  /** Cancels the scope when it is aborted. @defaultValue none */
+  readonly abortSignal?: AbortSignal | undefined;
+}
+
+/** One `ctx.scope`. */
+export interface ScopeCall<T> extends ScopeBounds {
+  readonly name: string;
+  readonly run: (scope: Scope) => Promise<T>;
+  /** True if it runs no code of the workflow. @defaultValue false */
+  readonly isInner?: boolean | undefined;
+}
+
+/** One `ctx.map`. */
+export interface MapCall<Item, T> {
+  readonly name: string;
+  readonly items: readonly Item[];
+  /** Maximum number of items in progress. */
+  readonly concurrency: number;
+  readonly run: (scope: Scope, item: Item, index: number) => Promise<T>;
+}
+
+/** Parses the options of `ctx.scope`. @throws {InvalidArgumentError} */
+export function scopeBounds(options: ScopeOptions | undefined): ScopeBounds {
+  const field = "ctx.scope: options";
+  const known = ["timeout", "shield", "abortSignal"];
+  const { timeout, shield, abortSignal } = optionsObject(field, options, { known });
+  return {
+    isShielded: checkBoolean(shield, `${field}.shield`),
+    timeoutMs: timeout === undefined ? null : parseTimeLeft(timeout, `${field}.timeout`),
+    abortSignal: checkedSignal(`${field}.abortSignal`, abortSignal),
+  };
+}
+
+/** Copies the items of `ctx.map`. @throws {InvalidArgumentError} */
+export function copyItems<Item>(items: readonly Item[]): readonly Item[] {
+  if (Array.isArray(items)) return [...(items as readonly Item[])];
+  const found = describeValue(items);
+  throw new InvalidArgumentError({ field: "ctx.map: items", expected: "an array", found });
+}
+
+/** Parses the concurrency of `ctx.map`. @throws {InvalidArgumentError} */
+export function checkConcurrency(
+  options: { concurrency?: number | undefined } | undefined,
+): number {
+  const field = "ctx.map: options";
+  const { concurrency } = optionsObject(field, options, { known: ["concurrency"] });
+  const input: unknown = concurrency ?? Infinity;
+  if (input === Infinity || (Number.isSafeInteger(input) && Number(input) >= 1)) {
+    return Number(input);
+  }
+  throw new InvalidArgumentError({
+    field: `${field}.concurrency`,
+    expected: "a whole number of 1 or more, or Infinity",
+    found: describeValue(input),
+  });
+}
+
+/** Runs a scope inside that of the calls. Settles when its function has. */
+export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise<T> {
+  const { executor, scope } = calls;
+  return executor.isDropped ? NEVER : runInside(executor, scope, call);
+}
+
+async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCall<T>): Promise<T> {
+  const { name, isShielded, timeoutMs, abortSignal } = call;
+  const number = parent.count(countedAs("scope", name));
+  if (parent.cancelledBy !== null && !isShielded) throw parent.cancelledBy;
+  if (abortSignal?.aborted === true) throw abortedBy(name, abortSignal);
+  const isTimed = timeoutMs !== null;
+  const scope = parent.open({ segment: scopeSegment(name, number), isShielded, isTimed });
+  const deadline =
+    timeoutMs === null ? null : scopeTimer(executor, scope, { parent, name, number, timeoutMs });
+  const aborted = (): void => {
+    // An abort outside of the run's turn could not be replayed.
+    if (abortSignal === undefined || !executor.isActing()) return;
+    executor.operations.cancel(scope, abortedBy(name, abortSignal));
+  };
+  abortSignal?.addEventListener("abort", aborted);
+  const isShield = isShielded && call.isInner !== true && executor.call.rules >= 2;
+  if (isShield) executor.cleanUp.shields.add(scope);
+  try {
+    const result = await call.run(scope);
+    if (scope.hasLateResult) throw scope.cancelledBy;
+    return result;
+  } catch (error) {
+    const timedOut = deadline?.cancelledBy();
+    if (timedOut === undefined || error !== timedOut) throw error;
+    const cause = executor.call.rules < 1 ? { cause: error } : null;
+    throw new ScopeTimeoutError({ scopeName: name, timeoutMs: timeoutMs ?? 0, ...cause });
+  } finally {
+    abortSignal?.removeEventListener("abort", aborted);
+    if (isShield) executor.cleanUp.shields.delete(scope);
+    if (deadline !== null) executor.operations.release(deadline.operation);
+    executor.scopeEnded(scope);
+  }
+}
+
+/** Builds the error for the calls of a scope whose signal is aborted. */
+function abortedBy(name: string, { reason }: AbortSignal): CancelledError {
+  const input: unknown = reason;
+  const isUsual = input instanceof DOMException && input.name === "AbortError";
+  const text = input instanceof Error && !isUsual ? input.message : "";
+  return new CancelledError({
+    what: `Scope ${JSON.stringify(name)}`,
+    reason: typeof input === "string" ? input : text,
+  });
+}
+
+interface ScopeTimer {
+  readonly operation: Operation;
+  /** Returns the error with which the timer cancelled the scope; undefined if it has not fired. */
+  readonly cancelledBy: () => Error | undefined;
+}
+
+function scopeTimer(
+  executor: RunExecutor,
+  scope: Scope,
+  timed: { parent: Scope; name: string; number: number; timeoutMs: number },
+): ScopeTimer {
+  const { parent, name, number, timeoutMs } = timed;
+  let cancelledBy: Error | undefined;
+  const fired = (): void => {
+    const reason = `it did not end within ${timeoutMs} ms`;
+    const error = new CancelledError({ what: `Scope ${JSON.stringify(name)}`, reason });
+    // If the run's cancellation had reached the scope first, the timer would not have fired.
+    cancelledBy = error;
+    executor.operations.cancel(scope, error);
+  };
+  const operation = executor.create({
+    key: `${parent.path}${countedAs("scope", name)}#${number}`,
+    name,
+    scope,
+    work: { type: "timer", due: { durationMs: timeoutMs } },
+    calledAt: executor.now,
+    hooks: { fired },
+    isInner: true,
+  });
+  return { operation, cancelledBy: () => cancelledBy };
+}
+
+/** Runs a map. The first error rejects it; items in progress continue, and no others start. */
+export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>): Promise<T[]> {
+  const { executor, scope: parent } = calls;
+  if (executor.isDropped) return NEVER;
+  const { name, items, concurrency } = call;
+  const reserved = parent.reserve(countedAs("scope", name), items.length);
+  if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
+  if (items.length === 0) return Promise.resolve([]);
+  return new Promise((resolve, reject) => {
+    const results: T[] = [];
+    let started = 0;
+    let done = 0;
+    let hasFailed = false;
+    const runItem = async (index: number, item: Item): Promise<void> => {
+      const scope = parent.openReserved(reserved, name);
+      try {
+        results[index] = await call.run(scope, item, index);
+        done += 1;
+      } catch (error) {
+        const isLost = hasFailed && executor.call.rules >= 2 && isInstance(error, SagaFailedError);
+        if (isLost) executor.cleanUp.uncaught(error, parent);
+        hasFailed = true;
+        reject(error);
+      } finally {
+        executor.scopeEnded(scope);
+      }
+      if (done === items.length) resolve(results);
+      else startNext();
+    };
+    const startNext = (): void => {
+      if (hasFailed || started === items.length) return;
+      const index = started;
+      started += 1;
+      void runItem(index, items[index] as Item);
+    };
+    for (let slot = Math.min(concurrency, items.length); slot > 0; slot -= 1) startNext();
+  });
+}

@@ -1,0 +1,59 @@
+/** Ids for the calls that a run sends. They are derived from run id and operation key, so every leader computes the same ones. */
+import { hash } from "node:crypto";
+import type { StartRequest } from "../../../api/service.ts";
+import { type FirstSignal, ID_BYTES } from "../../../model/commands/command.ts";
+import { derivedUuid } from "../../../util/ids.ts";
+
+/** Ids that belong to one operation of one run. */
+export interface SendIds {
+  /** Deduplicates the call. */
+  readonly requestId: Uint8Array;
+  /** Id of the run that it starts. */
+  readonly runId: Uint8Array;
+}
+
+/** The ids of what an operation sends. */
+export function sendIds(runId: Uint8Array, key: string): SendIds {
+  const bytes = hashOf(runId, key);
+  return { requestId: bytes.slice(0, ID_BYTES), runId: bytes.slice(ID_BYTES, 2 * ID_BYTES) };
+}
+
+/**
+ * The id of a scheduled run, and so its idempotency keys. It follows from the schedule and the workflow id, which names the time: the
+ * number of earlier starts may differ after a restore. Only a repetition of a time, which needs new keys, depends on the operation.
+ */
+export function scheduledRunId(
+  seed: string,
+  { workflowId, ifClosed }: Pick<StartRequest, "workflowId" | "ifClosed">,
+  sent: SendIds,
+): Uint8Array {
+  const base = ifClosed === "startNew" ? sent.runId : Buffer.from(seed, "hex");
+  return hashOf(base, `scheduled ${workflowId}`).slice(0, ID_BYTES);
+}
+
+/** The workflow id of a run that an operation starts without giving it one. */
+export function sentWorkflowId(runId: Uint8Array, key: string): string {
+  return derivedUuid(hashOf(runId, key));
+}
+
+/** The request id of the Cancel that a child is sent when the scope of its operation is cancelled. */
+export function childCancelId(runId: Uint8Array, key: string): Uint8Array {
+  return hashOf(runId, `cancel ${key}`).slice(0, ID_BYTES);
+}
+
+/** Derives a signal's request id from the `signalId` that its sender chose. */
+export function signalRequestId(signalId: string): Uint8Array {
+  return new Uint8Array(hash("sha256", signalId, "buffer").subarray(0, ID_BYTES));
+}
+
+/** Converts the signal of a start to its form in the command. */
+export function firstSignal({ signal }: Pick<StartRequest, "signal">): FirstSignal | undefined {
+  if (signal === undefined) return undefined;
+  const { name, payload, signalId } = signal;
+  return { requestId: signalId === null ? null : signalRequestId(signalId), name, payload };
+}
+
+function hashOf(runId: Uint8Array, key: string): Uint8Array {
+  const bytes = Buffer.concat([runId, Buffer.from(key, "utf8")]);
+  return new Uint8Array(hash("sha256", bytes, "buffer"));
+}

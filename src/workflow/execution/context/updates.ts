@@ -1,0 +1,231 @@
+/**
+ * Updates are messages with a result. Their handlers are called like signal handlers. The result is an operation of the run: every node
+ * computes it, the leader commits it, and it can be read later.
+ *
+ * Invariant: a validator never runs in a replay. It runs before the update is in the log or, for an update that was accepted before the
+ * function was called, or that is exclusive, on the leader when the update's turn comes; that verdict is in the history.
+ */
+import { optionsObject } from "../../../api/options.ts";
+import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../../errors/index.ts";
+import type { Outcome } from "../../../model/commands/command.ts";
+import { errorOf, failureOf } from "../../../model/failure.ts";
+import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
+import type { RunExecutor } from "../executor.ts";
+import { NEVER, type Operation } from "../operation.ts";
+import { failedSagaIn } from "../run-ending.ts";
+import { countedAs, type Scope } from "../scope.ts";
+import type { ReceivedSignal } from "../signals.ts";
+import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
+import type { ScopeOperations } from "./scope-operations.ts";
+import { assertFunction, checkBoolean } from "./scope-operations.ts";
+
+/** The validator and handler of an update. */
+export interface UpdateHandling {
+  readonly validate: ((input: unknown) => unknown) | undefined;
+  /** Receives the scope of its call. */
+  readonly handle: (scope: Scope, input: unknown) => unknown;
+  readonly isExclusive: boolean;
+}
+
+/** The argument of `ctx.onUpdate`. */
+export interface UpdateFunctions<Ctx> {
+  readonly exclusive?: boolean | undefined;
+  readonly validate?: ((input: unknown) => unknown) | undefined;
+  readonly handle: (ctx: Ctx, input: unknown) => unknown;
+}
+
+/** Checks the argument of `ctx.onUpdate`. @throws {InvalidArgumentError} */
+export function checkUpdateHandler(handler: object): void {
+  const field = "ctx.onUpdate: handler";
+  const { validate, handle, exclusive } = optionsObject<Partial<UpdateFunctions<never>>>(
+    field,
+    handler,
+    {
+      known: ["exclusive", "validate", "handle"],
+    },
+  );
+  if (exclusive !== undefined) checkBoolean(exclusive, `${field}.exclusive`);
+  if (validate !== undefined) assertFunction(validate, `${field}.validate`);
+  assertFunction(handle, `${field}.handle`);
+}
+
+/** `ctx.onUpdate`. */
+export function handleUpdates(
+  { executor, scope }: ScopeOperations,
+  name: string,
+  { validate, handle, isExclusive }: UpdateHandling,
+): void {
+  if (executor.isDropped) return;
+  const verdict =
+    validate && ((received: ReceivedSignal) => verdictOn(executor, received, validate));
+  const handler = {
+    scope,
+    validate,
+    isExclusive,
+    validateLater: isExclusive ? undefined : verdict,
+    handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
+      const { fork } = executor;
+      const key = inner.path.slice(0, -1);
+      fork?.handlers.set(key, inner);
+      const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
+      const refusal =
+        isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
+      const outcome = await outcomeOf(executor, { name, scope }, async () => {
+        if (fork?.keptAnswer(key) !== undefined) return undefined;
+        if (refusal === undefined) return handle(inner, input);
+        const { workflowId } = executor.run;
+        throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });
+      });
+      fork?.handlers.delete(key);
+      // The handler awaited something that is not a context call.
+      if (!executor.isActing()) return NEVER;
+      return answer(executor, scope, { ...received, outcome: fork?.keptAnswer(key) ?? outcome });
+    },
+  };
+  executor.signals.handle(name, handler, "update");
+}
+
+/** Creates the operation by which the leader validates an update. It resolves with the validator's error, or with undefined. */
+function verdictOn(
+  executor: RunExecutor,
+  { name, payload: input }: ReceivedSignal,
+  validate: (input: unknown) => unknown,
+): Operation {
+  // An input that this node cannot decode blocks the run, and must not count as refused.
+  void executor.decode(() => decodePayload(input, inputOf(name)));
+  const decide = (): Outcome => {
+    let refusal: Error | undefined;
+    try {
+      callValidator(executor, validate, { name, input });
+    } catch (error) {
+      refusal = errorOf(failureOf(error));
+    }
+    const { payload } = encodeChecked(refusal, { field: VERDICT, limitBytes: Infinity });
+    return { type: "value", payload };
+  };
+  const { root } = executor.operations;
+  const base = countedAs("condition", name);
+  return executor.create({
+    key: `${base}#${root.countShielded(base)}`,
+    name,
+    scope: root.unbound(),
+    work: { type: "verdict", decide },
+    calledAt: executor.now,
+  });
+}
+
+function callValidator(
+  executor: RunExecutor,
+  validate: (input: unknown) => unknown,
+  { name, input }: Pick<Question, "name" | "input">,
+): void {
+  const decodedInput = decodePayload(input, inputOf(name));
+  const checked = executor.callBetweenTurns(() => validate(decodedInput));
+  assertNoPromise(checked, `validator of update ${JSON.stringify(name)}`);
+}
+
+/**
+ * Calls a handler. Its error goes to the update's caller and does not fail the run, except that a
+ * run with a saga that could not be undone must not end as cancelled.
+ */
+async function outcomeOf(
+  executor: RunExecutor,
+  { name, scope }: { readonly name: string; readonly scope: Scope },
+  call: () => Promise<unknown>,
+): Promise<Outcome> {
+  try {
+    const field = `answer of update ${JSON.stringify(name)}`;
+    const limitBytes = executor.settings.payloadBytesMax;
+    const { payload } = encodeChecked(await call(), { field, limitBytes });
+    return { type: "value", payload };
+  } catch (error) {
+    const isCancelled = executor.call.rules >= 2 && executor.operations.root.cancelledBy !== null;
+    const failedSaga = isCancelled ? failedSagaIn(error) : null;
+    if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
+    return { type: "failure", failure: failureOf(error) };
+  }
+}
+
+/** Resolves when the result is committed. The run does not end before that. */
+async function answer(
+  executor: RunExecutor,
+  scope: Scope,
+  { name, number, requestId, outcome }: ReceivedSignal & { readonly outcome: Outcome },
+): Promise<void> {
+  const operation = executor.create({
+    key: scope.answerKey(countedAs("update", name), number),
+    name,
+    // The result is committed even if the run is cancelled.
+    scope: scope.unbound(),
+    work: { type: "assign", outcome, requestId },
+    calledAt: executor.now,
+  });
+  try {
+    await operation.promise;
+  } catch {
+    // The error belongs to the update's caller.
+  }
+}
+
+/**
+ * Runs the validator of an update, if it has one. Returns a payload that says whether it has, "early" if that is not known yet, or QUERY_NEXT_RUN if it must be asked again.
+ * With `isChecked`, the input is the output of a schema, and the payload is a pair of that answer
+ * and the input. The run must be between two turns.
+ * @throws {UpdateRefusedError} when the validator throws.
+ * @throws {HandlerNotFoundError}
+ * @throws {RunEndedError}
+ */
+export function validateUpdate(
+  executor: RunExecutor,
+  { name, input }: Question,
+  isChecked: boolean,
+): Uint8Array {
+  const { workflowId } = executor.run;
+  if (executor.continuation.defers || executor.signals.verdict !== null) return QUERY_NEXT_RUN;
+  // The function has ended, so its validator would check stale state.
+  if (executor.ending !== null || executor.call.isCleaningUp) {
+    const call = `update ${JSON.stringify(name)}`;
+    throw new RunEndedError({ workflowId, call, status: "about to end" });
+  }
+  const handler = executor.signals.handlerOf(name, "update");
+  // A function that has not started yet may still register the handler.
+  if (handler === null && executor.call.isCalled) {
+    if (isOpeningVariables(executor)) return QUERY_NEXT_RUN;
+    const known = executor.signals.handled("update");
+    throw new HandlerNotFoundError({ workflowId, call: `update ${JSON.stringify(name)}`, known });
+  }
+  // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
+  const isExclusive = handler?.isExclusive === true;
+  const isBehind = isExclusive && (executor.signals.isLocked || executor.isHeld);
+  const validate = isBehind ? undefined : handler?.validate;
+  if (validate !== undefined) {
+    try {
+      // The validator cannot see the effect of a held update, so it could accept two that conflict.
+      if (executor.holdsUpdates) throw new Error(HELD);
+      callValidator(executor, validate, { name, input });
+    } catch (cause) {
+      throw new UpdateRefusedError({ workflowId, updateName: name, cause });
+    }
+  }
+  const { isCalled, rules } = executor.call;
+  const found = !isCalled && rules >= 2 ? "early" : validate !== undefined && !isExclusive;
+  return encodeChecked(isChecked ? [found, input] : found, { field: VERDICT, limitBytes: Infinity })
+    .payload;
+}
+
+const VERDICT = "the answer of a validator";
+
+/** True while the function waits only for the first values of variables. It usually registers its handlers next. */
+function isOpeningVariables(executor: RunExecutor): boolean {
+  const pending = [...executor.pending()];
+  return pending.length > 0 && pending.every(({ key }) => FIRST_VALUE.test(key));
+}
+
+const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
+
+const HELD =
+  "the run is paused, and this update cannot be validated until an earlier pending update has been handled";
+
+function inputOf(name: string): string {
+  return `input of update ${JSON.stringify(name)}`;
+}

@@ -1,0 +1,282 @@
+/** Waits for signals and for conditions on local state, and registration of signal handlers. */
+
+import { types } from "node:util";
+import type { SignalHandler } from "../../../api/context.ts";
+import { optionsObject } from "../../../api/options.ts";
+import { InvalidArgumentError } from "../../../errors/index.ts";
+import { assertWellFormed, SCHEDULE_WORKFLOW } from "../../../model/base/names.ts";
+import type { Signal, Update } from "../../../model/commands/command.ts";
+import { decodePayload } from "../../../model/values/payload-codec.ts";
+import type { Duration } from "../../../util/duration.ts";
+import type { RunExecutor } from "../executor.ts";
+import { NEVER, Operation, type OperationWork } from "../operation.ts";
+import { suppressUnhandled, whenObservedAgain } from "../promise-listeners.ts";
+import { countedAs, type Scope } from "../scope.ts";
+import type { EventPosition, ReceivedSignal } from "../signals.ts";
+import {
+  assertFunction,
+  checkBoolean,
+  type ScopeOperations,
+  waitWork,
+} from "./scope-operations.ts";
+
+/** `ctx.condition`. */
+export function waitForCondition(
+  calls: ScopeOperations,
+  predicate: () => boolean,
+  options: { timeout: Duration } | undefined,
+): Promise<boolean> {
+  const { executor, scope } = calls;
+  assertFunction(predicate, "ctx.condition: predicate");
+  const work = conditionWork(executor, options);
+  if (executor.isDropped) return NEVER;
+  if (scope.cancelledBy === null) {
+    const answer = executor.evaluate(predicate);
+    if (answer.type !== "open") {
+      scope.count("condition");
+      const settled =
+        answer.type === "holds"
+          ? Promise.resolve(true)
+          : suppressUnhandled(Promise.reject(answer.error));
+      return executor.trackListeners(settled);
+    }
+  }
+  const hooks = { fired: () => false };
+  const operation = calls.create("condition", { name: "condition", work, hooks });
+  executor.conditions.add(operation, predicate);
+  executor.continuation.waitStarted();
+  return operation.promise as Promise<boolean>;
+}
+
+/** A duration counts from when a leader sets its timer, which may be after an outage. A schedule waits for a time, so it gets a deadline. */
+function conditionWork(
+  { run, now }: RunExecutor,
+  options: { timeout: Duration } | undefined,
+): OperationWork {
+  const work = waitWork("ctx.condition", options);
+  if (run.workflowName !== SCHEDULE_WORKFLOW || work.type !== "timer") return work;
+  if (!("durationMs" in work.due)) return work;
+  return { type: "timer", due: { deadlineMs: Math.ceil(now + work.due.durationMs) } };
+}
+
+/** `ctx.waitForSignal`. */
+export function waitForSignal<P>(
+  calls: ScopeOperations,
+  name: string,
+  options: { timeout: Duration } | undefined,
+): Promise<P | undefined> {
+  const { executor, scope } = calls;
+  assertWellFormed(name, "ctx.waitForSignal: name");
+  const work = waitWork("ctx.waitForSignal", options);
+  const { signals } = executor;
+  signals.checkWait(name);
+  const base = countedAs("signal", name);
+  const isEarly = executor.call.rules < 2;
+  const buffered = isEarly && scope.cancelledBy === null ? signals.take(name) : undefined;
+  if (buffered !== undefined) {
+    scope.count(base);
+    const taken = executor.decode<P>(() => decodePayload(buffered.payload, `signal ${name}`));
+    return executor.trackListeners(taken);
+  }
+  // Pending operations may be in a race with this wait.
+  if (!signals.hasOpenWait) {
+    for (const { promise } of executor.pending()) void executor.trackListeners(promise);
+  }
+  const operation = calls.create(base, { name, work });
+  if (!operation.isSettled) {
+    signals.wait(name, operation);
+    executor.continuation.waitStarted();
+    if (!isEarly && signals.hasBuffered(name)) void takeBuffered(executor);
+    // If the wait is awaited again, it gets a signal that arrived meanwhile.
+    whenObservedAgain(operation.promise, () => {
+      const missed = executor.isActing() ? signals.takeFor(name, operation) : undefined;
+      if (missed !== undefined) settleWait(executor, operation, missed);
+    });
+  }
+  return operation.promise as Promise<P | undefined>;
+}
+
+/** Passes buffered signals to waits, oldest first and one per turn, because a wait may be in a race that another has won. */
+export async function takeBuffered(executor: RunExecutor): Promise<void> {
+  const { signals, conditions, operations } = executor;
+  if (signals.isTaking) return;
+  signals.isTaking = true;
+  for (;;) {
+    await conditions.drained(operations.root);
+    const taken = signals.takeOldest();
+    if (taken === null) break;
+    settleWait(executor, taken.wait, taken.signal);
+  }
+  signals.isTaking = false;
+}
+
+/** Passes a signal or an update to its handler or to a pending wait. */
+export function deliverMessage(
+  executor: RunExecutor,
+  message: Signal | Update,
+  place: EventPosition,
+): void {
+  if (message.type === "Update") {
+    executor.signals.receiveUpdate(message, place);
+    return;
+  }
+  const wait = executor.signals.receive(message, place);
+  if (wait === null) return;
+  settleWait(executor, wait, message);
+  if (!executor.signals.hasLaterWait(message.name, wait)) return;
+  executor.logger.warn(
+    { key: wait.key },
+    "a signal went to an earlier wait while a later one is open; if the earlier one lost a race, end it with a timeout or a scope",
+  );
+}
+
+/** Settles a wait with its signal. */
+function settleWait(
+  executor: RunExecutor,
+  wait: Operation,
+  { name, payload }: Pick<ReceivedSignal, "name" | "payload">,
+): void {
+  try {
+    const value = decodePayload(payload, `signal ${name}`);
+    executor.operations.release(wait);
+    wait.resolve(value);
+  } catch (error) {
+    // Another version of the code may be able to decode it.
+    executor.block(error instanceof Error ? error : new Error(String(error)));
+  }
+}
+
+/** Checks the argument of `ctx.onSignal`. @throws {InvalidArgumentError} */
+export function checkSignalHandler<Ctx, P>(
+  handler: SignalHandler<Ctx, P> | SignalHandler<Ctx, P>["handle"],
+): { readonly handle: SignalHandler<Ctx, P>["handle"]; readonly isExclusive: boolean } {
+  const field = "ctx.onSignal: handler";
+  const { handle, exclusive = false } =
+    typeof handler === "object" && (handler as unknown) !== null
+      ? optionsObject(field, handler, { known: ["exclusive", "handle"] })
+      : { handle: handler };
+  assertFunction(handle, "ctx.onSignal: handle");
+  const isExclusive = checkBoolean(exclusive, `${field}.exclusive`);
+  return { handle: handle as SignalHandler<Ctx, P>["handle"], isExclusive };
+}
+
+interface SignalHandling {
+  readonly handle: (scope: Scope, payload: unknown) => void | Promise<void>;
+  readonly isExclusive: boolean;
+}
+
+/** `ctx.onSignal`. `handle` receives the scope of its call. */
+export function handleSignals(
+  { executor, scope }: ScopeOperations,
+  name: string,
+  { handle, isExclusive }: SignalHandling,
+): void {
+  if (executor.isDropped) return;
+  executor.signals.handle(name, {
+    scope,
+    isExclusive,
+    handle: (inner, payload) => {
+      const decoded = executor.decode(() => decodePayload(payload, `signal ${name}`));
+      return decoded.then((value) => handle(inner, value));
+    },
+  });
+}
+
+interface Condition {
+  readonly operation: Operation;
+  readonly predicate: () => boolean;
+}
+
+/** Result of a predicate. A thrown error is the same on every node. */
+export type PredicateAnswer =
+  | { readonly type: "holds" }
+  | { readonly type: "open" }
+  | { readonly type: "threw"; readonly error: Error };
+
+/** A condition to settle: its predicate returned true or threw. */
+export interface EvaluatedCondition {
+  readonly operation: Operation;
+  readonly answer: Exclude<PredicateAnswer, { readonly type: "open" }>;
+}
+
+const HOLDS: PredicateAnswer = Object.freeze({ type: "holds" });
+const OPEN: PredicateAnswer = Object.freeze({ type: "open" });
+
+/** Evaluates a predicate. Returning a promise is an error, because a promise is always truthy. */
+export function evaluatePredicate(predicate: () => boolean): PredicateAnswer {
+  try {
+    const answer: unknown = predicate();
+    if (types.isPromise(answer)) {
+      answer.catch(() => {
+        // The result comes too late to be used.
+      });
+      throw new InvalidArgumentError({
+        field: "ctx.condition: predicate",
+        expected: "a function that answers at once with true or false",
+        found: "one that returns a promise",
+      });
+    }
+    return answer ? HOLDS : OPEN;
+  } catch (error) {
+    return { type: "threw", error: error as Error };
+  }
+}
+
+/**
+ * Conditions are evaluated in order of creation after a turn has drained. The first that holds is settled, that turn drains, and
+ * evaluation starts over.
+ */
+export class Conditions {
+  #waiting: Condition[] = [];
+  #drained: Operation | null = null;
+
+  /** Resolves in a turn of its own, once the current one has drained and no condition holds. */
+  drained(scope: Scope): Promise<unknown> {
+    const work = { type: "wait" } as const;
+    this.#drained ??= new Operation({ key: "", name: "", scope, work, calledAt: 0 }, 0);
+    return this.#drained.promise;
+  }
+
+  /** Adds a condition. It is no longer evaluated once its operation is settled. */
+  add(operation: Operation, predicate: () => boolean): void {
+    this.#waiting.push({ operation, predicate });
+  }
+
+  /** Returns the pending conditions. */
+  openWaits(): Operation[] {
+    const operations = this.#waiting.map(({ operation }) => operation);
+    return operations.filter((operation) => !operation.isSettled);
+  }
+
+  /** Removes and returns the first condition that holds or throws; null if there is none. */
+  evaluate(): EvaluatedCondition | null {
+    if (this.#waiting.length === 0 && this.#drained === null) return null;
+    // Skip those that timed out or were cancelled.
+    if (this.#waiting.some(isSettled))
+      this.#waiting = this.#waiting.filter((one) => !isSettled(one));
+    for (const condition of this.#waiting) {
+      const answer = evaluatePredicate(condition.predicate);
+      if (answer.type === "open") continue;
+      this.#waiting = this.#waiting.filter((other) => other !== condition);
+      return { operation: condition.operation, answer };
+    }
+    const operation = this.#drained;
+    this.#drained = null;
+    return operation === null ? null : { operation, answer: { type: "holds" } };
+  }
+
+  clear(): void {
+    this.#drained = null;
+    this.#waiting = [];
+  }
+}
+
+function isSettled({ operation }: Condition): boolean {
+  return operation.isSettled;
+}
+
+/** Resolves or rejects the condition's operation. */
+export function settleEvaluated({ operation, answer }: EvaluatedCondition): void {
+  if (answer.type === "holds") operation.resolve(true);
+  else operation.reject(answer.error);
+}
