@@ -73,7 +73,7 @@ function below(before: string, line: number, code: string): string {
 /** Declarations that examples in doc comments assume: the call that an example shows belongs to one of these. */
 const EXAMPLE_BEGIN = [
   'import { defineGraph, defineQueue, defineWorkflow, query, signal, update } from "raftwork"; ',
-  'import { WorkflowRuntime } from "raftwork"; ',
+  'import { type Interceptor, registerType, WorkflowRuntime } from "raftwork"; ',
   'import { durable, uiResponse } from "raftwork/ai"; ',
   'import { connect } from "raftwork/client"; ',
   'import { postgresLog, transactions } from "raftwork/postgres"; ',
