@@ -70,7 +70,7 @@ export async function bundle(root) {
           {
             name: chunk,
             minShareCount: 2,
-            test: /src\/(?!(config|server|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/,
+            test: /src\/(?!(config|server|http|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/,
           },
         ],
       },

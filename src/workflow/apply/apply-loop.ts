@@ -136,7 +136,7 @@ export class ApplyLoop implements LogSink {
     this.#log = options.log;
     this.#proposals = options.proposals;
     this.#listener = options.listener;
-    const { appliedIndex, notifiedIndex: notifiedIndex, generation } = options.log.position;
+    const { appliedIndex, notifiedIndex, generation } = options.log.position;
     this.#appliedIndex = appliedIndex;
     this.#answeredIndex = appliedIndex;
     this.#pace = new SavePace({
