@@ -147,7 +147,7 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#stopWatching = watchRejections((reason) => this.#unhandledRejection(reason));
   }
 
-  // ---- called by the state host
+  // ---- called by the apply loop
 
   /** Loads the active runs from the state. Called at startup and after the state is replaced, before the first effect. */
   load(): void {

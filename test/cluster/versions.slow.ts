@@ -45,10 +45,10 @@ function leaders(at: NodeCluster, nodeId: string): string[] {
 
 function warnings(at: NodeCluster, nodeId: string): number {
   const text = "runs are blocked by a missing definition";
-  return at.lines.filter((line) => line.level === "warn" && output(line, nodeId, text)).length;
+  return at.lines.filter((line) => line.level === "warn" && matches(line, nodeId, text)).length;
 }
 
-function output(
+function matches(
   { fields, message }: { fields: object; message: string },
   nodeId: string,
   text: string,

@@ -66,7 +66,7 @@ export class Load {
     return runs.map(({ workflowId }) => workflowId).filter((id) => id.startsWith(prefix));
   }
 
-  /** @param {(limit: number) => number} dice */
+  /** @param {(limit: number) => number} random */
   async #startAll(random) {
     while (!this.#isEnding) {
       this.#runs += 1;

@@ -92,7 +92,7 @@ class Soak {
   async #round(): Promise<void> {
     const leader = await this.#cluster.whole();
     const drawn = drawFaults(this.#random, { nodeIds: NODE_IDS, leader });
-    // Whatever the dice say, leadership moves now and then.
+    // Whatever the seed, leadership moves now and then.
     const isLeadersTurn = this.#report.rounds % LEADER_DIES_EVERY === 0;
     const faults: Fault[] = isLeadersTurn
       ? [{ type: "kill", nodeId: leader, lastsMs: 500 }]

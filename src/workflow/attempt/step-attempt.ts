@@ -116,7 +116,7 @@ export class StepAttempt {
     ]);
   }
 
-  /** Transfers the attempt to another host, which is notified when it ends. */
+  /** Transfers the attempt to another owner, which is notified when it ends. */
   transferTo(owner: AttemptOwner): void {
     this.#options.owner = owner;
   }

@@ -53,7 +53,7 @@ export interface StepRunOptions {
   readonly attempt: number;
   readonly term: number;
   readonly node: StepNode;
-  /** The attempt's current host. It changes when the attempt becomes long-running. */
+  /** The attempt's current owner. It changes when the attempt becomes long-running. */
   owner: StepRunOwner;
 }
 

@@ -53,7 +53,7 @@ export interface TurnWork {
 /** Callbacks from an executor to the engine. */
 export interface ExecutorOwner {
   readonly settings: ExecutorSettings;
-  /** The executor has something to deliver: the host must call `turn` and then `drained`. */
+  /** The executor has something to deliver: the owner must call `turn` and then `drained`. */
   ready(executor: RunExecutor): void;
   /** A turn has drained. */
   drained(executor: RunExecutor, work: TurnWork): void;
@@ -78,7 +78,7 @@ export interface ExecutorOwner {
    * event, and so has passed the marker's place.
    */
   decidePatch?(executor: RunExecutor, key: string): boolean | null;
-  /** The history contradicts the answer that a marker got here. The host may replace the executor; otherwise the run is blocked. */
+  /** The history contradicts the answer that a marker got here. The owner may replace the executor; otherwise the run is blocked. */
   answeredWrongly?(executor: RunExecutor): void;
   /** Calls back after `delayMs`, as a macrotask. */
   delay(callback: () => void, delayMs: number): void;

@@ -2,7 +2,7 @@
  * RunExecutor runs the function of one run on this node: it feeds it the events of its checkpoint queue, one per turn, and tracks its
  * pending operations.
  *
- * It works the same on leader and follower. Nothing here proposes: the host is notified after each drained turn, and the leader's
+ * It works the same on leader and follower. Nothing here proposes: the owner is notified after each drained turn, and the leader's
  * dispatcher handles the pending operations.
  *
  * Invariants: events are consumed in order of seq, each once; an operation is settled by a history event, or by local state derived from
@@ -323,7 +323,7 @@ export class RunExecutor implements TurnTaker {
     } else this.#delivery.deliver(event);
   }
 
-  /** Called when the turn has drained: evaluates conditions and reports new operations to the host. */
+  /** Called when the turn has drained: evaluates conditions and reports new operations to the owner. */
   drained(): void {
     if (this.#state === "waitingForKey") this.#owner.waitsForKey(this);
     if (this.#state !== "turn") return;
@@ -522,7 +522,7 @@ export class RunExecutor implements TurnTaker {
     }
   }
 
-  /** Creates the host for the interpreter of a graph. */
+  /** Creates the support for the interpreter of a graph. */
   graphHost(): GraphSupport {
     return new GraphSupport(this);
   }

@@ -253,7 +253,7 @@ export class NaiveMachine {
     const first = this.requests.find((one) => one.name === name);
     const kind = command.type;
     const isKept = "keepId" in command && command.keepId === true;
-    const isDone = (output: string): boolean => /^(signal|update) done/.test(output);
+    const isDone = (result: string): boolean => /^(signal|update) done/.test(result);
     const isRefusal = first?.kind === kind && !isDone(first.answer);
     const isAgain = kind === "RunStart" && first?.answer.startsWith("closing") === true;
     if (first !== undefined && !(isKept && isRefusal) && !(isAgain && isRefusal))
@@ -285,12 +285,12 @@ export class NaiveMachine {
     for (const sent of carried) {
       if (next === undefined || !("requestId" in sent)) continue;
       const name = `${workflowId} ${sent.requestId.join()}`;
-      const output = `${sent.type.toLowerCase()} done`;
+      const result = `${sent.type.toLowerCase()} done`;
       const request = this.requests.find(
-        (one) => one.name === name && one.answer === `${output} ${runNumber} -`,
+        (one) => one.name === name && one.answer === `${result} ${runNumber} -`,
       );
       if (request !== undefined) {
-        request.answer = `${output} ${next.runNumber} -`;
+        request.answer = `${result} ${next.runNumber} -`;
         if (request.run !== undefined) request.run = next;
       }
       if (sent.type === "Cancel" && next.cancelRequested) continue;

@@ -58,8 +58,8 @@ describe("cluster options", () => {
     const listening = { ...listen, host };
     const cluster = { initialNodes };
     expect(checkCluster({ nodeId: "a", listen: listening, cluster })?.options.advertise).toBe(told);
-    const output = { ...listening, advertise: "a.test:1" };
-    expect(checkCluster({ nodeId: "a", listen: output, cluster })?.options.advertise).toBe(
+    const advertising = { ...listening, advertise: "a.test:1" };
+    expect(checkCluster({ nodeId: "a", listen: advertising, cluster })?.options.advertise).toBe(
       "a.test:1",
     );
   });

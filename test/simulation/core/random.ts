@@ -34,7 +34,7 @@ export class SimRandom extends SeededRandom {
   }
 }
 
-/** The dice of one purpose of one seed. */
+/** The random numbers for one purpose of one seed. */
 export function randomFor(seed: number, purpose: string): SimRandom {
   let word = Math.imul(seed ^ 0x5bd1e995, 0x9e3779b1) ^ Math.floor(seed / 0x1_0000_0000);
   for (let at = 0; at < purpose.length; at += 1) word = mix(word, purpose.charCodeAt(at));

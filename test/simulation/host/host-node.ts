@@ -165,7 +165,7 @@ export class HostNode {
     });
   }
 
-  /** The process dies: what was not synced is kept or lost by the dice, nobody hears of it again. */
+  /** The process dies: what was not synced is kept or lost at random. */
   kill(why: string): void {
     if (this.boot === null) return;
     this.disk.crash();

@@ -15,7 +15,7 @@ export interface SavedState extends AppliedPosition {
   readonly changes: StateChanges;
 }
 
-/** Hears what passes, before it does. Must not throw. */
+/** Observes the traffic before it is passed on. Must not throw. */
 export interface LogObserver {
   events(events: readonly LogEvent[]): void;
   saved(state: SavedState): void;

@@ -6,7 +6,7 @@ import type { ReplicaLimits, TimingOptions } from "../../../src/replica/options.
 import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";
 import { randomFor, type SimRandom } from "../core/random.ts";
 
-/** Classes of faults. Each has its own dice, so that one can be left out of a seed. */
+/** Classes of faults. Each has its own random numbers, so that one can be left out of a seed. */
 export const FAULTS = [
   "loss",
   "duplication",

@@ -19,7 +19,7 @@ export class AgentSupport {
     this.#executor = executor;
   }
 
-  /** Returns the host of an executor, and creates it on first use. */
+  /** Returns the support of an executor, and creates it on first use. */
   static of(executor: RunExecutor): AgentSupport {
     const support = byExecutor.get(executor) ?? new AgentSupport(executor);
     byExecutor.set(executor, support);

@@ -49,7 +49,7 @@ export interface GraphUndo extends Omit<UndoHooks, "left"> {
 /** Interval at which the leader checks whether inherited children have ended, in ms. Their ends are not events. */
 const CHILDREN_CHECK_MS = 250;
 
-/** The host of one executor's interpreter. */
+/** Support for the interpreter of one executor. */
 export class GraphSupport {
   readonly #executor: RunExecutor;
   /** Null for a replay that emits nothing. */
