@@ -2,11 +2,12 @@
 // with one waiting run of each case, read through its server, then from its stopped directory. The command itself is in replay.slow.ts.
 import { defineWorkflow, type WorkflowContext, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
-import { beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { type ReplayResult, replayAll } from "../../src/cli/replay.ts";
 import { type SourceFlags, sourceRuns } from "../../src/cli/replay-sources.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
 import { suiteDirectory } from "../support/directories.ts";
+import { hideSuiteVariables } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 type Body = (ctx: WorkflowContext) => Promise<unknown>;
@@ -140,7 +141,10 @@ async function results(side: "before" | "after", flags: SourceFlags): Promise<Re
   return all;
 }
 
+afterAll(() => void vi.unstubAllEnvs());
+
 beforeAll(async () => {
+  hideSuiteVariables();
   const before = workflowsOf("before");
   const workflows = [...before, child, busy, paused];
   await using runtime = await WorkflowRuntime.open({ dataDir, workflows, logLevel: "silent" });

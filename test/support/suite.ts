@@ -5,7 +5,7 @@
  * - `npm run test:slow`, which the gate runs: also the slow tests, with fixed seeds.
  * - `npm run test:full`, which `.ci/run --full` runs: also the long forms, more seeds and new ones.
  */
-import { test } from "vitest";
+import { test, vi } from "vitest";
 
 /** True in `npm run test:slow` and `npm run test:full`. */
 export const IS_SLOW: boolean = process.env["RAFTWORK_SLOW"] === "1";
@@ -44,4 +44,9 @@ export function slowTest(name: string, body: () => Promise<void> | void, timeout
 /** Declares a test that only the full suite runs. */
 export function fullTest(name: string, body: () => Promise<void> | void, timeoutMs?: number): void {
   if (IS_FULL) test(name, body, timeoutMs);
+}
+
+/** Hides the variables that choose the suite. `readConfig` would refuse them as unknown options. */
+export function hideSuiteVariables(): void {
+  for (const name of ["RAFTWORK_SLOW", "RAFTWORK_FULL"]) vi.stubEnv(name, undefined);
 }

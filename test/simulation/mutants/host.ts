@@ -73,7 +73,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     {
       file: "src/workflow/leader/run-ends.ts",
       original: "const allSeen = ending.allSeen === true && knowsAllSeen;",
-      replacement: "const allSeen = ending.allSeen === true && this.#host.knownLevel < 0;",
+      replacement: "const allSeen = ending.allSeen === true && this.#owner.knownLevel < 0;",
     },
   ),
   hostPatch("host: queue popped twice", "a head takes the one behind it along", {
