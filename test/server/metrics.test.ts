@@ -187,6 +187,7 @@ test("unrelated folders in the data directory are not read", async () => {
 test("a metric that cannot be read is omitted, and the others are sent", async () => {
   await using served = await openServed([]);
   const { runtime, server } = served;
+  await expect.poll(() => runtime.cluster.info().leaderNodeId).not.toBeNull();
   const { core, dataDir } = insideOf(runtime) ?? expect.unreachable();
   const [state, moved] = [join(dataDir ?? "", "db"), join(dataDir ?? "", "moved")];
   vi.spyOn(core, "hostFigures").mockRejectedValueOnce(new Error("no answer"));
