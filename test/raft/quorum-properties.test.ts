@@ -118,12 +118,12 @@ test(`a read is confirmed exactly when a quorum has answered a later heartbeat, 
         if (confirmed !== Math.max(expected, confirmed - taken.reads.length)) return false;
         if (taken.reads.length === 0) continue;
         if (taken.reads.some(({ index }) => index > expected)) return false;
-        const quorumIndex = naiveCommittedIndex(voters.incoming, (id) => {
+        const promised = naiveCommittedIndex(voters.incoming, (id) => {
           if (id === 1) return Infinity;
           const its = answered.get(id);
           return its !== undefined && its.reads >= expected ? its.waitTicks : 0;
         });
-        if (taken.promisedTicks !== quorumIndex) return false;
+        if (taken.promisedTicks !== promised) return false;
       }
       return true;
     }),
