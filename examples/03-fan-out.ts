@@ -21,11 +21,16 @@ const countWords = runtime.registerWorkflow(
       "documents",
       documents,
       async (scoped, document, index) =>
-        scoped.step("count", async () => {
-          await delay(20 + ((index * 37) % 60));
-          console.log(`counted document ${index}`);
-          return document.split(/\s+/).length;
-        }),
+        scoped.step(
+          "count",
+          async () => {
+            await delay(20 + ((index * 37) % 60));
+            console.log(`counted document ${index}`);
+            return document.split(/\s+/).length;
+          },
+          // In a cluster, this stays on the leader while it mostly waits, and is spread once the documents take time to count.
+          { runOn: "auto" },
+        ),
       { concurrency: 4 },
     );
     return { counts, total: counts.reduce((sum, count) => sum + count, 0) };

@@ -47,10 +47,11 @@ export interface StepOptions {
    */
   cancellation?: "try" | "wait" | undefined;
   /**
-   * The node that runs the step. `others` prefers a follower, for CPU-bound work. `{ label }` waits for a node with that label.
+   * The node that runs the step. `auto` keeps steps that wait on the leader, and spreads those that compute. `others` prefers a follower, for
+   * CPU-bound work. `{ label }` waits for a node with that label.
    * @defaultValue "any"
    */
-  runOn?: "any" | "leader" | "others" | { readonly label: string } | undefined;
+  runOn?: "any" | "auto" | "leader" | "others" | { readonly label: string } | undefined;
   /** Cluster-wide limits, created with `defineQueue`. The step waits until every queue has capacity. @defaultValue none */
   queue?: Queue | readonly Queue[] | undefined;
   /** Among steps that wait for the same capacity, the one with the highest priority starts first. @defaultValue 0 */

@@ -54,7 +54,7 @@ export interface ExecutionOptions {
   /** Labels that steps can request with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
   /** Placement of steps that may run on any node. Tests use "others" to run them all remotely. @defaultValue "any" */
-  readonly stepPlacement?: "any" | "others" | undefined;
+  readonly stepPlacement?: "any" | "auto" | "others" | undefined;
   readonly historyLimits: HistoryLimits;
   /** @defaultValue none */
   readonly interceptors?: readonly Interceptor[] | undefined;

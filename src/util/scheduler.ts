@@ -22,6 +22,8 @@ export interface Scheduler {
   readonly clockCheckMs?: number | undefined;
   /** Monotonic time in ms, with fractions. Only differences are meaningful. */
   now(): number;
+  /** Time that the event loop has not been idle, in ms. Only differences are meaningful. Undefined for virtual time, where code takes none. */
+  busyMs?(): number;
   /** Wall clock in ms since 1970. It may jump. */
   wallMs(): number;
   /**
@@ -73,6 +75,11 @@ class SystemScheduler implements Scheduler {
   readonly clockCheckMs: number = 1000;
 
   readonly now: () => number = monotonicMs;
+
+  busyMs(): number {
+    // Where the idle time is not counted (Bun, Deno), the loop appears always busy.
+    return monotonicMs() - ((performance as Partial<typeof performance>).nodeTiming?.idleTime ?? 0);
+  }
 
   wallMs(): number {
     return Date.now();

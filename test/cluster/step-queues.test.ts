@@ -16,7 +16,7 @@ function most({ calls }: StepsWorld, ms: number): number {
 
 const provider = defineQueue({ name: "provider", concurrency: 4 });
 
-test.each(["any", "others"] as const)(
+test.each(["any", "auto", "others"] as const)(
   "a queue's limit on running steps holds across all nodes: %s",
   async (runOn) => {
     const world = await openSteps();

@@ -88,6 +88,11 @@ export class NodeCluster extends MemoryNodes {
     return cluster;
   }
 
+  /** Gives a running node the busy time of its event loop, which virtual time does not have. */
+  setBusyClock(nodeId: string, busyMs: () => number): void {
+    Object.assign(this.host(nodeId).scheduler, { busyMs });
+  }
+
   /** Opens a node. The caller must advance time while it awaits the result. */
   async start(nodeId: string, options: TestNodeOptions = this.#options): Promise<WorkflowRuntime> {
     const { timing, trailingEntries, retention = RETENTION } = this.#options;

@@ -79,7 +79,7 @@ export interface EngineSettings extends ExecutorSettings {
   /** Labels that steps can require with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
   /** Placement of steps that may run anywhere. @defaultValue "any" */
-  readonly stepPlacement?: "any" | "others" | undefined;
+  readonly stepPlacement?: "any" | "auto" | "others" | undefined;
   /** A run fails if its own operations would exceed them. */
   readonly historyLimits: HistoryLimits;
 }

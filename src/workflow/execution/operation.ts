@@ -38,7 +38,7 @@ import type { Registry } from "./registry.ts";
 import type { Scope } from "./scope.ts";
 
 /** Where the attempts of a step may run. */
-export type RunOn = "any" | "leader" | "others" | { readonly label: string };
+export type RunOn = "any" | "auto" | "leader" | "others" | { readonly label: string };
 
 /** A step's function and its settings. */
 export interface StepWork {

@@ -163,11 +163,11 @@ const NODE_LABEL = "node:";
 /** Checks the option `runOn` of a step. @throws {InvalidArgumentError} naming what is accepted. */
 export function checkRunOn(value: RunOn | undefined, field: string): RunOn {
   if (value === undefined) return "any";
-  if (value === "any" || value === "leader" || value === "others") return value;
+  if (value === "any" || value === "auto" || value === "leader" || value === "others") return value;
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new InvalidArgumentError({
       field,
-      expected: '"any", "leader", "others" or { label: "…" }',
+      expected: '"any", "auto", "leader", "others" or { label: "…" }',
       found: describeValue(value),
     });
   }

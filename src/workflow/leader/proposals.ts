@@ -76,6 +76,8 @@ export class Proposals {
   #isClosed = false;
   /** Called when the last proposal that waited for capacity has been passed to the log. */
   onCapacity: () => void = () => {};
+  /** Number of this node's proposals that have been committed. */
+  committedCount = 0;
 
   /** `levels` defaults to those of this version; tests set it to simulate another version. */
   constructor(options: {
@@ -133,6 +135,7 @@ export class Proposals {
 
   /** Called when a batch of this node's proposals is committed and applied. */
   committed(tickets: readonly number[], results: readonly CommandResult[]): void {
+    this.committedCount += tickets.length;
     for (let at = 0; at < tickets.length; at += 1) {
       const result = results[at];
       const request = result === undefined ? undefined : this.#requests.take(tickets[at] ?? 0);

@@ -243,7 +243,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#stop?.clear();
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#owner.workers.leave(this.#placement);
+    this.#owner.workers.leave(this.#placement, true);
     this.#owner.attemptSettled(this);
     attempt?.abandon(reason);
   }
@@ -558,7 +558,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       owner: this,
     });
     this.#attempt = attempt;
-    attempt.start();
+    if (this.#placement?.runOn === "auto") owner.workers.busyTimes.start(this.#placement, attempt);
+    else attempt.start();
   }
 
   /** Pauses the run because the attempts are exhausted. The next one starts when an operator resumes it. */

@@ -14,6 +14,7 @@ import { QueueMap } from "../../util/queue-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { longRunningAttempt } from "../attempt/step-retries.ts";
 import type { RunOn, StepSettings, StepWork } from "../execution/operation.ts";
+import { BusyTimes } from "./busy-times.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
 import { attemptId, RemoteWorker, type RemoteWorkerOptions } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -29,13 +30,14 @@ export interface WorkerSettings {
   readonly stepConcurrency: number;
   readonly labels: readonly string[];
   /** Where to run steps that may run anywhere. */
-  readonly stepPlacement: "any" | "others";
+  readonly stepPlacement: "any" | "auto" | "others";
 }
 
 /** The dispatcher's options that are used here. */
 type WorkersOptions = Pick<
   DispatcherOptions,
   | "log"
+  | "proposals"
   | "self"
   | "steps"
   | "scheduler"
@@ -55,6 +57,7 @@ const WARN_MS = 5000;
 
 /** The workers of one group. */
 export class Workers {
+  readonly busyTimes: BusyTimes;
   readonly #options: WorkersOptions;
   readonly #local: StepWorker;
   /** The other nodes, by replica id. */
@@ -76,6 +79,7 @@ export class Workers {
   constructor(options: WorkersOptions) {
     this.#options = options;
     const { self, steps } = options;
+    this.busyTimes = new BusyTimes(options.scheduler, options.proposals);
     const names = new Set([...self.labels, `node:${self.nodeId}`]);
     this.#local = {
       isHere: true,
@@ -172,13 +176,17 @@ export class Workers {
     this.#placements += 1;
     this.#inherited.met({ runId: task.slot.runId, key: task.operation.key });
     const requirements = { runOn: runOn === "any" ? stepPlacement : runOn, queues, priority };
-    return new StepPlacement(task, requirements, this.#placements);
+    const placement = new StepPlacement(task, requirements, this.#placements);
+    if (placement.runOn === "auto")
+      placement.name = `${task.slot.run.workflowName}\n${task.operation.name}`;
+    return placement;
   }
 
   /** False if this node's settings and the step's show that it never waits for a worker or for queue capacity. */
   mayWait(run: ActiveRun, { runOn, queues }: StepSettings): boolean {
     if (run.workflowName === SCHEDULE_WORKFLOW) return false;
-    return this.#options.self.stepConcurrency < Infinity || queues.length > 0 || runOn !== "any";
+    const isAnywhere = runOn === "any" || runOn === "auto";
+    return this.#options.self.stepConcurrency < Infinity || queues.length > 0 || !isAnywhere;
   }
 
   /** Returns true if the step has a worker. Otherwise its task's `begin` is called again when one is available, or after `leftMs`. */
@@ -228,8 +236,9 @@ export class Workers {
   }
 
   /** Releases the placement when the attempt or the step has ended. */
-  leave(placement: StepPlacement | null): void {
+  leave(placement: StepPlacement | null, isAbandoned = false): void {
     if (placement === null) return;
+    if (placement.runOn === "auto") this.busyTimes.end(placement, isAbandoned);
     if (placement.isWaiting) {
       this.#stopWaiting(placement);
       if (!this.#deferred.delete(placement)) this.#queued.remove(placement);
@@ -243,7 +252,7 @@ export class Workers {
     const { worker } = placement;
     if (worker === null) return;
     // A worker that was only too busy stays eligible, because there may be no other that can run the step.
-    if (why !== "late" || placement.runOn === "any") {
+    if (why !== "late" || placement.runOn === "any" || placement.runOn === "auto") {
       placement.refusedBy ??= new Map();
       placement.refusedBy.set(worker, why);
     }
@@ -345,12 +354,17 @@ export class Workers {
     if (!worker.isHere) this.#scheduleCheck();
   }
 
-  #choose({ runOn, refusedBy }: StepPlacement): StepWorker | null {
+  #choose(placement: StepPlacement): StepWorker | null {
+    const { runOn, refusedBy } = placement;
     const local = this.#local;
     const mayTake = (worker: StepWorker): boolean => refusedBy?.has(worker) !== true;
     if (runOn === "leader") return local.hasCapacity ? local : null;
+    const preferred =
+      runOn === "auto" && local.hasCapacity ? this.busyTimes.prefer(placement) : null;
+    if (preferred === "leader") return local;
     const others = [...this.#others.values()];
-    if (runOn === "any") return leastBusy([local, ...others].filter(mayTake));
+    if (preferred === "others") return leastBusy(others.filter(mayTake)) ?? local;
+    if (runOn === "any" || runOn === "auto") return leastBusy([local, ...others].filter(mayTake));
     if (runOn !== "others") {
       const labelled = [local, ...others].filter((worker) => worker.hasLabel(runOn.label));
       return leastBusy(labelled.filter(mayTake));
@@ -477,6 +491,8 @@ export class StepPlacement {
   readonly priority: number;
   /** Sequence number in call order. */
   readonly number: number;
+  /** The workflow's name and the step's; empty unless it runs on `auto`. */
+  name = "";
   /** The assigned worker, or null. */
   worker: StepWorker | null = null;
   /** True while it waits for a worker or for queue capacity. */

@@ -6,9 +6,9 @@ import { checkRunOn } from "../../../src/workflow/execution/step-options.ts";
 import { Harness } from "../harness.ts";
 
 test.each<[unknown, string]>([
-  ["leaders", '"any", "leader", "others" or { label: "…" }'],
-  [7, '"any", "leader", "others" or { label: "…" }'],
-  [["gpu"], '"any", "leader", "others" or { label: "…" }'],
+  ["leaders", '"any", "auto", "leader", "others" or { label: "…" }'],
+  [7, '"any", "auto", "leader", "others" or { label: "…" }'],
+  [["gpu"], '"any", "auto", "leader", "others" or { label: "…" }'],
   [{ lable: "gpu" }, "runOn.lable"],
   [{ label: "" }, "runOn.label"],
 ])("runOn: %j is refused", (value, text) => {
@@ -38,9 +38,9 @@ test("a single node runs its own steps, up to its concurrency limit", async () =
       running -= 1;
       return "done";
     };
-    const places = ["any", "leader", "others", { label: "node:node-1" }] as const;
+    const places = ["any", "auto", "leader", "others", { label: "node:node-1" }] as const;
     return Promise.all(
-      Array.from({ length: 20 }, (_, at) => ctx.step("one", one, { runOn: places[at % 4] })),
+      Array.from({ length: 20 }, (_, at) => ctx.step("one", one, { runOn: places[at % 5] })),
     );
   });
   const node = await Harness.open({ workflows: [workflow], settings: { stepConcurrency: 3 } });
