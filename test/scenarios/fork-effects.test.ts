@@ -252,6 +252,22 @@ describeModes(MODES, (mode, test) => {
     expect(ledger.text).toBe("open check charge mail refund apologize shut open close");
   });
 
+  test("fork: does not retry a compensation that the workflow has made up for", async () => {
+    const ledger = new Ledger("ship", "refund", "mail");
+    const workflow = flow(async (ctx) => {
+      const order = ctx.saga("order", async (saga) => {
+        const compensate = ledger.undo("refund");
+        await saga.step("charge", ledger.step("charge"), { ...ONCE, compensate });
+        await saga.step("ship", ledger.step("ship"), ONCE);
+      });
+      await order.catch(() => ctx.step("voucher", ledger.step("voucher")));
+      await ctx.step("mail", ledger.step("mail"), ONCE);
+    });
+    await using runtime = await started(mode, workflow);
+    await repaired(runtime, ledger);
+    expect(ledger.text).toBe("charge voucher mail");
+  });
+
   test("fork: an added compensation stands for a step, and is refused if it may be any of several", async () => {
     for (const steps of [["charge"], ["mail", "charge"]]) {
       const ledger = new Ledger("ship");
