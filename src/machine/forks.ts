@@ -128,12 +128,20 @@ class Fork {
       run.suspendedThrough = copiedThrough;
     }
     const kept = this.#kept(copied);
-    const waiting = this.#copy(run, copied, kept);
-    if (copiedThrough > 0) recordEvent(run, this.#resume(run), changes);
-    for (const event of kept) {
-      recordEvent(run, this.#takeOver(run, event), changes);
-      this.#derive(run, event, waiting);
+    const waiting = new Map<string, StepAttemptFailed>();
+    const answered = new Set<string>();
+    for (const { command } of [...copied, ...kept]) {
+      if (command.type === "UpdateCompleted") answered.add(command.requestId.join());
     }
+    const record = (event: Entry): void => {
+      const { command } = event;
+      const isOver = command.type === "Update" && answered.has(command.requestId.join());
+      recordEvent(run, isOver ? event : this.#takeOver(run, event), changes);
+      this.#derive(run, event, waiting);
+    };
+    for (const event of copied) record(event);
+    if (copiedThrough > 0) recordEvent(run, this.#resume(run), changes);
+    for (const event of kept) record(event);
     for (const failed of waiting.values()) takeOverAttempts(run, failed, changes);
     for (const key of openChildren) {
       if (!isChildKey(key) || run.pending(key) !== undefined) continue;
@@ -165,7 +173,7 @@ class Fork {
         else events.push(event);
       }
     }
-    const dropped = copied.flatMap(({ command }) =>
+    const dropped = [...copied, ...events].flatMap(({ command }) =>
       command.type === "Update" ? (answers.get(command.requestId.join()) ?? []) : [],
     );
     return [...dropped.toReversed(), ...events];
@@ -179,27 +187,7 @@ class Fork {
     return { ...entryOf(start, machineTime), commandBytes: historyBytes };
   }
 
-  /** Copies the events and rebuilds the state derived from them. Returns the last failed attempts of the steps that are not settled. */
-  #copy(
-    run: MachineRun,
-    events: readonly Entry[],
-    kept: readonly Entry[],
-  ): Map<string, StepAttemptFailed> {
-    const changes = this.#changes;
-    const waiting = new Map<string, StepAttemptFailed>();
-    const answered = new Set<string>();
-    for (const { command } of [...events, ...kept]) {
-      if (command.type === "UpdateCompleted") answered.add(command.requestId.join());
-    }
-    for (const event of events) {
-      const { command } = event;
-      const isOver = command.type === "Update" && answered.has(command.requestId.join());
-      recordEvent(run, isOver ? event : this.#takeOver(run, event), changes);
-      this.#derive(run, event, waiting);
-    }
-    return waiting;
-  }
-
+  /** Rebuilds the state derived from an event. `waiting` gets the last failed attempts of the steps that are not settled. */
   #derive(run: MachineRun, { command }: Entry, waiting: Map<string, StepAttemptFailed>): void {
     const changes = this.#changes;
     if (command.type === "Cancel") run.cancelled();

@@ -7,13 +7,13 @@ import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes.ts";
 
-type Pay = (ctx: WorkflowContext, amount: number) => Promise<unknown>;
+type Pay = (ctx: WorkflowContext, amount: number, outer: WorkflowContext) => Promise<unknown>;
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
 function account(exclusive: boolean, pay: Pay): AnyWorkflow {
   return defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
-    ctx.onUpdate("pay", { exclusive, handle: (scoped, amount) => pay(scoped, amount as number) });
+    ctx.onUpdate("pay", { exclusive, handle: (scoped, n) => pay(scoped, n as number, ctx) });
     ctx.onSignal("busy", { exclusive, handle: (scoped) => scoped.sleep("1m") });
     await ctx.waitForSignal("renew");
     return ctx.continueAsNew(undefined);
@@ -34,7 +34,114 @@ async function cancel(runtime: ScenarioRuntime): Promise<void> {
   await errorOf(runtime.getRun("a").waitForCompletion());
 }
 
+/** Returns a payment that runs `pay` on one of the two contexts, and may catch its error. */
+function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
+  return (scoped, amount, outer) =>
+    pay(style.includes("outer") ? outer : scoped, amount, outer).catch((error: unknown) => {
+      if (style.includes("returns")) return "cancelled";
+      throw error;
+    });
+}
+
+const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
+
 describeModes(CALL_MODES, (mode, test) => {
+  for (const [at, style] of [...STYLES, ...STYLES].entries()) {
+    const exclusive = at < STYLES.length;
+    test(`forks stop a cancelled handler that ${style} (exclusive: ${exclusive})`, async () => {
+      const debits: number[] = [];
+      const pay: Pay = async (ctx, amount) => {
+        await ctx.step("check", () => Promise.reject(new Error("down")), ONCE).catch(() => {});
+        await ctx.scope("wait", (inner) => inner.sleep("1m"), { timeout: "2m" });
+        return ctx.step("debit", () => debits.push(amount));
+      };
+      await using runtime = await openIn(mode, [account(exclusive, styled(style, pay))]);
+      await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+      for (const amounts of [[1, 2], [3]]) {
+        for (const amount of amounts) await send(runtime, amount);
+        await runtime.sleep("1s");
+        await cancel(runtime);
+        await runtime.getRun("a").fork();
+        await runtime.restart();
+        await runtime.sleep("5m");
+      }
+      expect(debits).toEqual([]);
+      expect(await outcome(runtime, 4)).toBe(1);
+      const told = style.includes("returns") ? "cancelled" : "ERR_UPDATE_FAILED";
+      for (const amount of [1, 2, 3]) expect(await outcome(runtime, amount)).toBe(told);
+    });
+  }
+
+  test("a handler that has had an effect through the outer ctx goes on", async () => {
+    const effects: string[] = [];
+    const workflow = account(false, async (_scoped, _amount, outer) => {
+      await outer.step("debit", () => effects.push("debit"));
+      await outer.sleep("1m");
+      await outer.step("credit", () => effects.push("credit"));
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await send(runtime, 300);
+    await runtime.sleep("10s");
+    await cancel(runtime);
+    await run.fork();
+    await runtime.sleep("5m");
+    expect(effects).toEqual(["debit", "credit"]);
+  });
+
+  test("a fork does not charge again for a handler that returned after its refund", async () => {
+    const effects: string[] = [];
+    const compensate = (): void => void effects.push("refund");
+    const pay: Pay = (ctx) =>
+      ctx.saga("pay", async (saga) => {
+        await saga.step("charge", () => effects.push("charge"), { compensate });
+        await saga.sleep("1m");
+      });
+    await using runtime = await openIn(mode, [account(false, styled("returns", pay))]);
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await send(runtime, 300);
+    await runtime.sleep("10s");
+    await cancel(runtime);
+    const fork = await run.fork();
+    await runtime.sleep("5m");
+    expect(await outcome(runtime, 300)).toBe("cancelled");
+    expect(effects).toEqual(["charge", "refund"]);
+    expect((await fork.describe()).status).toBe("running");
+  });
+
+  test("a fork repeats what handlers did after the cancellation, and no more", async () => {
+    const debits: number[] = [];
+    const workflow = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+      const seen: number[] = [];
+      const handle = (scoped: WorkflowContext, amount: unknown): Promise<unknown> => {
+        seen.push(amount as number);
+        return scoped.step("debit", () => debits.push(amount as number)).catch(() => "cancelled");
+      };
+      ctx.onUpdate("pay", { exclusive: true, handle });
+      ctx.onSignal("busy", { exclusive: true, handle: (scoped) => scoped.sleep("1m") });
+      try {
+        await ctx.waitForSignal("close");
+        return seen;
+      } finally {
+        await ctx.scope("clean-up", (inner) => inner.sleep("1m"), { shield: true });
+      }
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await run.signal("busy");
+    await send(runtime, 1);
+    await run.cancel();
+    expect(await outcome(runtime, 2)).toBe("cancelled");
+    await errorOf(run.waitForCompletion());
+    const fork = await run.fork();
+    await runtime.restart();
+    expect(await outcome(runtime, 3)).toBe(1);
+    await fork.signal("close");
+    expect(await fork.waitForCompletion()).toEqual([1, 2, 3]);
+    for (const amount of [1, 2]) expect(await outcome(runtime, amount)).toBe("cancelled");
+    expect(debits).toEqual([3]);
+  });
+
   for (const exclusive of [false, true]) {
     const kind = exclusive ? "exclusive" : "concurrent";
 

@@ -90,7 +90,7 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const isRunning = status === "running";
   const open = new Set<string>();
   const kept: EventSummary[] = [];
-  const { cancelled, answers } = droppedUpdates(from === null ? events : [], place);
+  const { cancelled, answers } = droppedUpdates(from === null ? events : [], place, keeps);
   let hasDropped = false;
   let hasDroppedUpdate = false;
   for (const event of events) {
@@ -113,8 +113,9 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
     if (type === "Sent" && outcome === "started" && isChildKey(key)) open.add(key);
     else if (type === "ChildEnded") open.delete(key);
     if (seq >= place) kept.push(event);
-    // The steps of a handler are keyed by the number of its update.
-    if ((hasDropped || (hasDroppedUpdate && IN_UPDATE.test(key))) && isEffect(event)) {
+    // The steps and the answer of a handler are keyed by the number of its update.
+    const isShifted = hasDroppedUpdate && IN_UPDATE.test(key);
+    if (isEffect(event) ? hasDropped || isShifted : isShifted && answers.get(event) === "later") {
       const unclear = `${key} succeeded after a signal or an update that the fork would drop`;
       throw new ForkRefusedError({ workflowId, index: place, unclear });
     }
@@ -132,28 +133,40 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
 }
 
 /**
- * Finds the updates whose callers were told that they failed because of a cancellation. Those after
- * the fork point are left out. An earlier one is among the copied events, so the fork keeps its
- * answer instead, which stops its handler; but a handler that has had an effect must go on.
+ * Finds the updates that a cancellation ended. Failed ones after the fork point are left out. Of the
+ * others the fork keeps the answer, which stops the handler; but a failed handler that has had an
+ * effect must go on. `answers` says where the update of each is.
  */
 function droppedUpdates(
   events: readonly EventSummary[],
   place: number,
-): { readonly cancelled: ReadonlySet<string>; readonly answers: ReadonlySet<EventSummary> } {
+  keeps: Resumption["keeps"],
+): { readonly cancelled: Set<string>; readonly answers: Map<EventSummary, "copied" | "later"> } {
   const cancelSeq = events.find(({ type }) => type === "Cancel")?.seq ?? Infinity;
   const acting = events.filter((event) => isEffect(event) || isCompensation(event));
   const begun = new Set(acting.flatMap(({ key }) => pathsAround(key)));
   const copied = new Set(events.slice(0, place).map(({ request }) => request));
+  // A handler must reach its kept outcomes first. In a shielded scope it was never cancelled.
+  const isAhead = ({ seq, key }: EventSummary): boolean =>
+    seq < cancelSeq || key.search(IN_UPDATE) > 0;
+  const kept = events.slice(place).filter((event) => keeps(event) && isAhead(event));
+  const unfinished = new Set(kept.flatMap(({ key }) => pathsAround(key)));
   const cancelled = new Set<string>();
-  const answers = new Set<EventSummary>();
+  const answers = new Map<EventSummary, "copied" | "later">();
   for (const event of events.slice(place)) {
     const { seq, type, key, failure, request } = event;
-    if (type !== "UpdateCompleted" || failure === null) continue;
+    if (type !== "UpdateCompleted") continue;
+    if (failure === null) {
+      // The handler may have caught the cancellation.
+      if (seq > cancelSeq && place <= cancelSeq && !unfinished.has(`${key}/`))
+        answers.set(event, copied.has(request) ? "copied" : "later");
+      continue;
+    }
     const isCancellation = failure.code === "ERR_CANCELLED";
     // The handler may have turned the cancellation into an error of its own.
     const isDropped = (isCancellation || seq > cancelSeq) && !begun.has(`${key}/`);
     if (isCancellation || isDropped) cancelled.add(request);
-    if (isDropped && copied.has(request)) answers.add(event);
+    if (isDropped && copied.has(request)) answers.set(event, "copied");
   }
   return { cancelled, answers };
 }

@@ -488,6 +488,7 @@ export class RunExecutor implements TurnTaker {
     // A step that is not awaited may enter a race after it has ended.
     if (isRacing && this.call.rules >= 2) this.operations.trackSteps();
     this.operations.add(operation);
+    this.fork?.created(operation);
     if (this.#state === "waitingForKey") this.#wake();
     return operation;
   }

@@ -7,13 +7,28 @@
  *
  * Invariant: held outcomes whose operations exist are delivered in the order of the history.
  */
+import { AsyncLocalStorage } from "node:async_hooks";
 import { CancelledError } from "../../errors/index.ts";
 import { compensatedSaga, pathsAround } from "../../model/base/operation-key.ts";
 import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { OperationOptions } from "./operation.ts";
+import type { Operation, OperationOptions } from "./operation.ts";
+import { isPatchKey } from "./patches.ts";
 import type { Scope } from "./scope.ts";
+
+/** A call of an update handler that the fork may have to stop. */
+interface HandlerCall {
+  readonly scope: Scope;
+  /** The operations that it has created through an outer context. */
+  readonly outside: Operation[];
+  /** Set once it may create no more of them. */
+  stoppedBy?: CancelledError;
+}
+
+/** The call that the running code belongs to. It slows all promises, so it is on only while in use. */
+const CURRENT_CALL = new AsyncLocalStorage<HandlerCall>();
+let callsInProgress = 0;
 
 /** The memory of one fork on this node. */
 export class ForkMemory {
@@ -25,9 +40,10 @@ export class ForkMemory {
     what: "The saga",
     reason: "the run before this fork undid it",
   });
-  /** The scopes of the update handlers in progress, by the key of their answer. */
-  readonly handlers: Map<string, Scope> = new Map();
+  /** The calls in progress, by the paths of their scopes. */
+  readonly #calls = new Map<string, HandlerCall>();
   readonly #executor: RunExecutor;
+  readonly #copiedThrough: number;
   /** Position of each path in `keyOwners`. */
   readonly #keyOwnerAt: ReadonlyMap<string, number>;
   readonly #owners: ForkOrigin["dice"];
@@ -37,12 +53,13 @@ export class ForkMemory {
   /** Keys of held outcomes whose operations may exist. */
   readonly #due = new Set<string>();
 
-  constructor(executor: RunExecutor, { dice }: ForkOrigin, inherited: ForkInheritance) {
+  constructor(executor: RunExecutor, origin: ForkOrigin, inherited: ForkInheritance) {
     this.inherited = inherited;
     this.undone = new Set(inherited.undone);
     this.#executor = executor;
     this.#keyOwnerAt = new Map(inherited.keyOwners.map(({ path }, at) => [path, at]));
-    this.#owners = dice;
+    this.#owners = origin.dice;
+    this.#copiedThrough = origin.copiedThrough;
     this.#interrupted = new Set(inherited.interrupted);
   }
 
@@ -81,17 +98,56 @@ export class ForkMemory {
     const path = compensatedSaga(key);
     if (path !== undefined && this.undone.has(path))
       this.#executor.cleanUp.cancelSaga(path, this.undoneError);
-    if (event.command.type === "UpdateCompleted") this.#dropUpdate(key, event.command.requestId);
+    const { command } = event;
+    if (command.type !== "UpdateCompleted") return true;
+    const call = this.#calls.get(`${key}/`);
+    if (call !== undefined) this.#stop(call);
+    else if (command.outcome.type === "failure")
+      this.#executor.signals.dropWaiting(command.requestId);
     return true;
   }
 
-  /** Cancels the handler of an update as the run before did, or keeps it from being called. */
-  #dropUpdate(key: string, requestId: Uint8Array): void {
-    const { signals, operations } = this.#executor;
-    const scope = this.handlers.get(key);
-    const cause = { what: "The update", reason: "it failed in the run before this fork" };
-    if (scope === undefined) signals.dropWaiting(requestId);
-    else operations.cancel(scope, new CancelledError(cause));
+  /** Calls an update handler, unless it has failed in the run before. With a kept result it is cancelled from the start. */
+  async callHandler(scope: Scope, handle: () => unknown): Promise<unknown> {
+    const kept = this.keptAnswer(scope.path.slice(0, -1));
+    if (kept?.type === "failure") return undefined;
+    if (kept === undefined && this.#executor.consumedThrough > this.#copiedThrough) return handle();
+    const call = { scope, outside: [] };
+    this.#calls.set(scope.path, call);
+    if (kept !== undefined) this.#stop(call);
+    callsInProgress += 1;
+    try {
+      return await CURRENT_CALL.run(call, handle);
+    } finally {
+      this.#calls.delete(scope.path);
+      callsInProgress -= 1;
+      if (callsInProgress === 0) CURRENT_CALL.disable();
+    }
+  }
+
+  /** Called with each new operation. Notes one that a handler has created through an outer context. */
+  created(operation: Operation): void {
+    const { key, work } = operation;
+    const call = CURRENT_CALL.getStore();
+    if (call === undefined || this.#calls.get(call.scope.path) !== call) return;
+    if (key.startsWith(call.scope.path) || operation.isInner || isPatchKey(key)) return;
+    if (work.type === "assign" || this.holds(key)) return;
+    if (call.stoppedBy === undefined) call.outside.push(operation);
+    else this.#executor.operations.cancelOne(operation, call.stoppedBy);
+  }
+
+  /** Cancels a handler as the run before did. Its outer operations go on if one has had an effect. */
+  #stop(call: HandlerCall): void {
+    const { operations } = this.#executor;
+    const error = new CancelledError({ what: "The update", reason: "it ended before this fork" });
+    const waitsInside = [...operations.pending()].some(({ key }) =>
+      key.startsWith(call.scope.path),
+    );
+    operations.cancel(call.scope, error);
+    if (call.outside.some(({ hasEffect }) => hasEffect)) return;
+    call.stoppedBy = error;
+    // If it waits in its own scope, the function may be waiting for the others.
+    if (!waitsInside) for (const operation of call.outside) operations.cancelOne(operation, error);
   }
 
   /** Called before an operation is created. A step gets what is known of its attempts in the runs before. */

@@ -122,6 +122,13 @@ export class OperationTable {
     this.cancelAll([scope], error);
   }
 
+  /** Rejects an operation, if it is pending, although its scope goes on. */
+  cancelOne(operation: Operation, error: Error): void {
+    if (operation.isSettled) return;
+    this.release(operation);
+    operation.cancel(error);
+  }
+
   /** Cancels several scopes in one pass over the operations. */
   cancelAll(batch: readonly Scope[], error: Error): void {
     const scopes = new Set(batch.flatMap((scope) => scope.cancel(error)));

@@ -213,7 +213,7 @@ export class Operation {
   readonly #resolve: (value: unknown) => void;
   readonly #reject: (error: unknown) => void;
   #prepared: Prepared | null = null;
-  #isSettled = false;
+  #state: "pending" | "resolved" | "rejected" = "pending";
   /** Null until an attempt fails or the run resumes. */
   #count: (StepCount & { readonly newestFailed: number }) | null = null;
 
@@ -259,7 +259,12 @@ export class Operation {
 
   /** True once it is resolved, rejected or cancelled. */
   get isSettled(): boolean {
-    return this.#isSettled;
+    return this.#state !== "pending";
+  }
+
+  /** True for a step or a call to another run that has succeeded. */
+  get hasEffect(): boolean {
+    return this.#state === "resolved" && (this.work.type === "step" || this.work.type === "send");
   }
 
   /**
@@ -329,19 +334,19 @@ export class Operation {
   cancel(error: Error): void {
     this.#hooks?.cancelled?.();
     // The listeners of an internal promise expect no rejection.
-    if (this.isInner) this.#isSettled = true;
+    if (this.isInner) this.#state = "rejected";
     else this.reject(error);
   }
 
   resolve(value: unknown): void {
-    if (this.#isSettled) return;
-    this.#isSettled = true;
+    if (this.#state !== "pending") return;
+    this.#state = "resolved";
     this.#resolve(value);
   }
 
   reject(error: unknown): void {
-    if (this.#isSettled) return;
-    this.#isSettled = true;
+    if (this.#state !== "pending") return;
+    this.#state = "rejected";
     // The function may await it in a later turn.
     void suppressUnhandled(this.promise);
     this.#reject(error);

@@ -66,17 +66,15 @@ export function handleUpdates(
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
       const { fork } = executor;
       const key = inner.path.slice(0, -1);
-      fork?.handlers.set(key, inner);
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
       const refusal =
         isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
       const outcome = await outcomeOf(executor, { name, scope }, async () => {
-        if (fork?.keptAnswer(key) !== undefined) return undefined;
-        if (refusal === undefined) return handle(inner, input);
+        const call = (): unknown => handle(inner, input);
+        if (refusal === undefined) return fork === null ? call() : fork.callHandler(inner, call);
         const { workflowId } = executor.run;
         throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });
       });
-      fork?.handlers.delete(key);
       // The handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
       return answer(executor, scope, { ...received, outcome: fork?.keptAnswer(key) ?? outcome });
