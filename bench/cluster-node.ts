@@ -7,10 +7,8 @@ import { join } from "node:path";
 import { type ClusterInfo, matchesError, WorkflowNotFoundError, WorkflowRuntime } from "raftwork";
 import { clockMs, failoverProgram, type NodeNews } from "./failover-program.ts";
 import type { Figure } from "./figures.ts";
-import { BareEngine } from "./floor.ts";
-import { FloorPeers } from "./floor-peers.ts";
 import { graphs } from "./graphs.ts";
-import { benchEncryption, SyncedPut } from "./node.ts";
+import { benchEncryption } from "./node.ts";
 import { makePrograms } from "./programs.ts";
 import { workloads } from "./workflows.ts";
 
@@ -103,15 +101,7 @@ const calls: NodeCalls = {
   async measure(workload, seconds) {
     const run = workloads[workload];
     if (run === undefined) throw new Error(`unknown workload ${workload}`);
-    const put = await SyncedPut.open(join(directory, `${nodeId}-put`));
-    const peers = await FloorPeers.start(directory);
-    const bare = await BareEngine.open(join(directory, `${nodeId}-bare`), peers);
-    try {
-      return await run({ runtime, programs, put, bare, nodes: nodes.length }, { seconds });
-    } finally {
-      await bare.close();
-      await put.close();
-    }
+    return run({ runtime, programs, directory, nodes: nodes.length }, { seconds });
   },
   cpuMs() {
     const { user, system } = process.cpuUsage();

@@ -5,9 +5,15 @@
  * While it counts, the node's clock follows its work. Otherwise a busy machine would reach the intervals of saves and heartbeats after
  * fewer steps, and the counts would grow by a tenth.
  */
-import type { HeapProfiler } from "node:inspector";
-import { Session } from "node:inspector/promises";
 import type { RuntimeOptions } from "raftwork";
+import {
+  type Allocations,
+  leadsAll,
+  startBytes,
+  startCalls,
+  stopBytes,
+  takeCalls,
+} from "./counter.ts";
 
 /** The unit of a count. */
 export type CountUnit = "bytes" | "calls";
@@ -28,7 +34,6 @@ const RUNS_AT_ONCE = 64;
 const COMMIT_MS = 0.025;
 /** Share of real time that passes as well, so that a timer still fires when all runs wait for it. */
 const IDLE_RATE = 0.02;
-const SAMPLING_BYTES = 2048;
 
 const realMs = performance.now.bind(performance);
 const wallAtZero = Date.now() - realMs();
@@ -59,13 +64,7 @@ const counted = defineWorkflow(
 );
 
 const unit = process.argv[3] as CountUnit;
-const session = new Session();
-session.connect();
-if (unit === "calls") {
-  // Functions that were optimized or first called before this would not be counted.
-  await session.post("Profiler.enable");
-  await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
-}
+if (unit === "calls") await startCalls();
 
 process.once("disconnect", () => process.kill(process.pid, "SIGKILL"));
 const options = JSON.parse(process.argv[2] ?? "") as RuntimeOptions;
@@ -93,52 +92,33 @@ async function work(runs: number, steps: number): Promise<void> {
 async function start(): Promise<void> {
   now();
   rate = IDLE_RATE;
-  if (unit === "calls") {
-    await session.post("Profiler.takePreciseCoverage");
-    return;
-  }
-  const sampling = {
-    samplingInterval: SAMPLING_BYTES,
-    includeObjectsCollectedByMajorGC: true,
-    includeObjectsCollectedByMinorGC: true,
-  };
-  await session.post("HeapProfiler.startSampling", sampling);
+  await (unit === "calls" ? takeCalls(() => false) : startBytes());
 }
 
-let startBytes = 0;
+let startCallBytes = 0;
 
 async function stop(): Promise<number> {
   // A linearizable read, so that a follower has applied everything.
   await runtime.countNeedsLook();
-  if (unit === "bytes") {
-    const { head } = (await session.post("HeapProfiler.stopSampling")).profile;
-    startBytes = startBytesOf(head);
-    return bytesOf(head);
-  }
-  const { result } = await session.post("Profiler.takePreciseCoverage");
-  return result
-    .filter(({ url }) => url !== import.meta.url)
-    .flatMap(({ functions }) => functions)
-    .reduce((sum, { ranges }) => sum + (ranges[0]?.count ?? 0), 0);
+  if (unit === "calls") return takeCalls((url) => url !== import.meta.url);
+  const allocations = await stopBytes();
+  startCallBytes = startBytesOf(allocations);
+  return bytesOf(allocations);
 }
 
-function bytesOf({ selfSize, children }: HeapProfiler.SamplingHeapProfileNode): number {
+function bytesOf({ selfSize, children }: Allocations): number {
   return children.reduce((sum, child) => sum + bytesOf(child), selfSize);
 }
 
-function startBytesOf(node: HeapProfiler.SamplingHeapProfileNode): number {
+function startBytesOf(node: Allocations): number {
   if (node.callFrame.functionName === "startWorkflow") return bytesOf(node);
   return node.children.reduce((sum, child) => sum + startBytesOf(child), 0);
 }
 
 async function answer(request: CountRequest): Promise<number> {
   if (request.type === "stop") return stop();
-  if (request.type === "startBytes") return startBytes;
-  if (request.type === "leads") {
-    const { members, leaderNodeId, nodeId } = runtime.cluster.info();
-    const voters = members.filter(({ role }) => role === "voter").length;
-    return Number(voters === request.voters && leaderNodeId === nodeId);
-  }
+  if (request.type === "startBytes") return startCallBytes;
+  if (request.type === "leads") return Number(leadsAll(runtime, request.voters));
   await (request.type === "start" ? start() : work(request.runs, request.steps));
   return 0;
 }

@@ -1,105 +1,114 @@
 /**
- * The baseline for W1 and W2: a bare engine that runs the same functions with only the unavoidable work of durable execution. Before a
- * function continues, its value is written to LevelDB and to the disk of one of two other processes; all pending values share one synced
- * batch and one frame. There are no elections, log, replay, history or remote steps.
+ * The floor of a commit: what the disk and gRPC need for it, without an engine. A frame goes to the
+ * other processes (floor-peer.ts), each of which writes it to a synced file and answers. The sender
+ * writes it too, and continues after its own write and the first answer.
  *
- * The speed of a shared machine varies from minute to minute. So the bare engine's rounds alternate with the node's, and their ratio is
- * more meaningful than either figure.
+ * The speed of a shared machine varies from minute to minute. So W1 takes turns with the floor, and
+ * their ratio says more than either figure.
  */
-import { Level } from "level";
-import type { FloorPeers } from "./floor-peers.ts";
-import { WRITE_BUFFER_BYTES } from "./floor-wire.ts";
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, constants, openSync, writeSync } from "node:fs";
+import { join } from "node:path";
+import { setImmediate as endOfTurn } from "node:timers/promises";
+import type { Client, ClientDuplexStream } from "@grpc/grpc-js";
 
-interface Waiting {
-  readonly key: string;
-  readonly value: string;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
+/** The method that takes a stream of frames, and answers each with its number. */
+export const FLOOR_METHOD = "/raftwork.bench.Floor/Append";
+/** A frame begins with its number. */
+export const NUMBER_BYTES = 4;
+/** About the size of a step's entry in the log. */
+const FRAME_BYTES = 300;
+const FILE_BYTES = 16 * 1024 * 1024;
+
+/** Frames need no serialization. */
+export const asItIs = (bytes: Buffer): Buffer => bytes;
+
+/** A preallocated file whose writes are synced, like one of the journal. */
+export class SyncedFile {
+  readonly #file: number;
+  #position = 0;
+
+  constructor(path: string) {
+    this.#file = openSync(path, constants.O_CREAT | constants.O_WRONLY | constants.O_DSYNC);
+    writeSync(this.#file, Buffer.alloc(FILE_BYTES));
+  }
+
+  write(frame: Buffer): void {
+    if (this.#position + frame.length > FILE_BYTES) this.#position = 0;
+    this.#position += writeSync(this.#file, frame, 0, frame.length, this.#position);
+  }
+
+  close(): void {
+    closeSync(this.#file);
+  }
 }
 
-/** The context of a bare run's function. */
-export interface BareContext {
-  step<T>(name: string, run: () => T): Promise<T>;
+interface Peer {
+  readonly child: ChildProcess;
+  readonly client: Client;
+  readonly stream: ClientDuplexStream<Buffer, Buffer>;
 }
 
-/** A bare engine with its own directory. */
-export class BareEngine {
-  readonly #db: Level;
-  readonly #peers: FloorPeers | null;
-  #waiting: Waiting[] = [];
-  #isFlushing = false;
-  #runs = 0;
+/** The sender. */
+export class Floor {
+  readonly #file: SyncedFile;
+  readonly #peers: readonly Peer[];
+  #number = 0;
+  #onAnswer: () => void = () => {};
 
-  private constructor(db: Level, peers: FloorPeers | null) {
-    this.#db = db;
+  private constructor(file: SyncedFile, peers: readonly Peer[]) {
+    this.#file = file;
     this.#peers = peers;
+    for (const { stream } of peers) {
+      stream.on("data", (answer: Buffer) => {
+        if (answer.readUInt32BE() === this.#number) this.#onAnswer();
+      });
+    }
   }
 
-  /** Opens the engine, standalone if `peers` is null. Closing the engine closes the peers. */
-  static async open(directory: string, peers: FloorPeers | null = null): Promise<BareEngine> {
-    const db = new Level(directory, { compression: false, writeBufferSize: WRITE_BUFFER_BYTES });
-    await db.open();
-    return new BareEngine(db, peers);
+  /** Opens the floor of one node or of three. */
+  static async open(directory: string, nodes: number): Promise<Floor> {
+    const peers = Array.from({ length: nodes - 1 }, (_, at) =>
+      startPeer(join(directory, `floor-${at}`)),
+    );
+    return new Floor(new SyncedFile(join(directory, "floor")), await Promise.all(peers));
   }
 
-  /** Runs a function once, from its start to its durable result. */
-  async run<T>(name: string, workflow: (context: BareContext) => Promise<T>): Promise<T> {
-    this.#runs += 1;
-    const id = this.#runs.toString(16).padStart(14, "0");
-    let steps = 0;
-    await this.#commit(`${id}/start`, name);
-    const result = await workflow({
-      step: async (_name, run) => {
-        steps += 1;
-        const text = JSON.stringify(run());
-        await this.#commit(`${id}/${steps}`, text);
-        return JSON.parse(text) as never;
-      },
+  /** Resolves when a frame is durable on a majority. Only one call may be in flight. */
+  async commit(): Promise<void> {
+    this.#number += 1;
+    const frame = Buffer.alloc(FRAME_BYTES);
+    frame.writeUInt32BE(this.#number);
+    if (this.#peers.length === 0) return this.#file.write(frame);
+    const answered = new Promise<void>((resolve) => {
+      this.#onAnswer = resolve;
     });
-    await this.#commit(`${id}/end`, JSON.stringify(result));
-    return result;
+    for (const { stream } of this.#peers) stream.write(frame);
+    // HTTP/2 sends at the end of the turn.
+    await endOfTurn();
+    this.#file.write(frame);
+    await answered;
   }
 
   async close(): Promise<void> {
-    await this.#peers?.close();
-    await this.#db.close();
-  }
-
-  #commit(key: string, value: string): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ key, value, resolve, reject });
-      if (this.#isFlushing) return;
-      this.#isFlushing = true;
-      setImmediate(() => void this.#flush());
-    });
-  }
-
-  /** Writes pending values until none are left. */
-  async #flush(): Promise<void> {
-    while (this.#waiting.length > 0) {
-      const taken = this.#waiting;
-      this.#waiting = [];
-      try {
-        await Promise.all([this.#replicate(taken), this.#write(taken)]);
-        for (const { resolve } of taken) resolve();
-      } catch (error) {
-        for (const { reject } of taken) reject(error);
-      }
-      // Let the runs that just got their results propose again first.
-      await new Promise<void>((resolve) => {
-        setImmediate(resolve);
-      });
+    this.#file.close();
+    for (const { child, client, stream } of this.#peers) {
+      stream.cancel();
+      client.close();
+      child.disconnect();
+      await once(child, "exit");
     }
-    this.#isFlushing = false;
   }
+}
 
-  #write(rows: readonly Waiting[]): Promise<void> {
-    let batch = this.#db.batch();
-    for (const { key, value } of rows) batch = batch.put(key, value);
-    return batch.write({ sync: true });
-  }
-
-  async #replicate(rows: readonly Waiting[]): Promise<void> {
-    await this.#peers?.replicate(rows.map(({ key, value }) => `${key}=${value}`).join("\n"));
-  }
+async function startPeer(path: string): Promise<Peer> {
+  const grpc = await import("@grpc/grpc-js");
+  const child = fork(new URL("floor-peer.ts", import.meta.url), [path]);
+  const [port] = (await once(child, "message")) as [number];
+  const client = new grpc.Client(`127.0.0.1:${port}`, grpc.credentials.createInsecure());
+  const stream = client.makeBidiStreamRequest(FLOOR_METHOD, asItIs, asItIs);
+  // The stream is cancelled at the end.
+  stream.on("error", () => {});
+  return { child, client, stream };
 }

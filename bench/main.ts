@@ -11,7 +11,6 @@ import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { runHistory } from "./history.ts";
-import { runL1 } from "./l1.ts";
 import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
 import { measureLoading } from "./loading.ts";
@@ -24,9 +23,12 @@ import { workloads } from "./workflows.ts";
 
 const USAGE = `Usage: npm run bench -- BENCHMARK [options]
 
-Benchmarks (default: --workload L1 --nodes 1):
-  --workload L1|W1|W2|W3|W4|W6|F1|G1|G2 --nodes 1
-  --workload W1|W2|W3|W4|W6|F1|G1|G2 --nodes 3   three processes on this machine
+Benchmarks (default: --workload W1 --nodes 1):
+  --workload NAME [--nodes 3]                 one node, or three processes on this machine:
+      W1  sequential steps, and the floor     W6  parallel steps that wait or compute
+      W2  64 runs at once                     W8  500 runs at once whose steps wait, by placement
+      W3  lateness of sleeps                  F1  the first runs of new nodes
+      W4  100 parallel steps                  G1, G2  graphs: many at once, one that fans out
   --workload W5 --nodes 3 [--kills 50]        failover
   --workload W7 --nodes 3 [--disturbed-by none|busy|stops|quota]
   --history 10000                             a run with that many steps
@@ -47,7 +49,7 @@ Options:
   --seconds 3                  duration of a workload
   --raft-host inline|thread    default: the package's, inline on one node and thread on three
   --busy-poll on|off           default: the package's
-  --encrypted                  with --backup or a workload other than L1: encrypt the data directories
+  --encrypted                  with --backup or a workload: encrypt the data directories
   --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
   --json                       print one JSON line for each figure, and nothing else
@@ -171,7 +173,7 @@ function chosen(): Benchmark {
     const size = count(option, text, min);
     return () => measure(size);
   }
-  const name = `${workload ?? "L1"} --nodes ${values.nodes}`;
+  const name = `${workload ?? "W1"} --nodes ${values.nodes}`;
   const run = benchmarks[name];
   if (run !== undefined) return run;
   const known = Object.keys(benchmarks).toSorted().join(", ");
@@ -194,7 +196,6 @@ if (beside !== undefined && values.nodes !== "3") {
 }
 const turns = count("turns", values.turns, 1);
 const benchmarks: Record<string, Benchmark> = {
-  "L1 --nodes 1": () => runL1({ seconds }),
   "W5 --nodes 3": (tree) => measureFailover({ kills, tree }),
   "W7 --nodes 3": (tree) => measureLeaders({ disturbance, seconds, tree }),
 };

@@ -1,21 +1,17 @@
-/** One node on a temporary directory, and the synced put that every figure is compared with. */
+/** One node on a temporary directory. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Level } from "level";
 import { type RuntimeOptions, WorkflowRuntime } from "raftwork";
-import { Samples } from "./figures.ts";
-import { BareEngine } from "./floor.ts";
 import { graphs } from "./graphs.ts";
-import { makePrograms, type Programs, RESULT_BYTES } from "./programs.ts";
+import { makePrograms, type Programs } from "./programs.ts";
 
 /** The node that a workload measures. */
 export interface BenchNode {
   readonly runtime: WorkflowRuntime;
   readonly programs: Programs;
-  readonly put: SyncedPut;
-  /** The baseline, whose rounds alternate with the node's. */
-  readonly bare: BareEngine;
+  /** Directory for other files of the workload, on the disk of the node. */
+  readonly directory: string;
   /** Number of nodes in the cluster. */
   readonly nodes: number;
 }
@@ -47,13 +43,9 @@ export async function withNode<T>(
       dataDir,
       workflows: [...programs.all, ...graphs],
     });
-    const put = await SyncedPut.open(join(directory, "put"));
-    const bare = await BareEngine.open(join(directory, "bare"));
     try {
-      return await measure({ runtime, programs, put, bare, nodes: 1 });
+      return await measure({ runtime, programs, directory, nodes: 1 });
     } finally {
-      await bare.close();
-      await put.close();
       await runtime.close();
     }
   } finally {
@@ -68,42 +60,5 @@ export function pssMegabytes(): number {
     return Number(/^Pss:\s+(\d+) kB/m.exec(text)?.[1]) / 1024;
   } catch {
     return Number.NaN;
-  }
-}
-
-/** Sequential synced puts into a separate LevelDB. */
-export class SyncedPut {
-  readonly #db: Level<string, Uint8Array>;
-  #count = 0;
-
-  private constructor(db: Level<string, Uint8Array>) {
-    this.#db = db;
-  }
-
-  static async open(directory: string): Promise<SyncedPut> {
-    const db = new Level<string, Uint8Array>(directory, {
-      valueEncoding: "view",
-      compression: false,
-    });
-    await db.open();
-    return new SyncedPut(db);
-  }
-
-  async run(seconds: number): Promise<Samples> {
-    const samples = new Samples();
-    const value = new Uint8Array(RESULT_BYTES).fill(7);
-    const end = performance.now() + seconds * 1000;
-    for (let now = performance.now(); now < end; ) {
-      this.#count += 1;
-      await this.#db.put(this.#count.toString(16).padStart(14, "0"), value, { sync: true });
-      const after = performance.now();
-      samples.add(after - now);
-      now = after;
-    }
-    return samples;
-  }
-
-  close(): Promise<void> {
-    return this.#db.close();
   }
 }

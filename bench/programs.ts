@@ -1,8 +1,12 @@
 /** The workflows of the workloads, and the samples that they collect where they run. The same on every node of a cluster. */
 import { setTimeout as delay } from "node:timers/promises";
-import { type AnyWorkflow, defineWorkflow, type WorkflowDefinition } from "raftwork";
+import {
+  type AnyWorkflow,
+  defineWorkflow,
+  type StepOptions,
+  type WorkflowDefinition,
+} from "raftwork";
 import { Samples } from "./figures.ts";
-import type { BareContext } from "./floor.ts";
 
 /** Steps of the sequential workflow. */
 export const STEPS = 10;
@@ -14,6 +18,8 @@ export const FANOUT = 100;
 export const FANOUT_SUM = 4950;
 /** Bytes of a step's result. */
 export const RESULT_BYTES = 200;
+/** How long a step of W8 waits, in ms. */
+const WAIT_MS = 10;
 
 /** The work of each step in a run with many steps. */
 export interface ManySteps {
@@ -29,6 +35,8 @@ export interface Programs {
   readonly tenSteps: WorkflowDefinition<void, number>;
   readonly sleeper: WorkflowDefinition<number, number>;
   readonly fanout: WorkflowDefinition<void, number>;
+  /** Ten steps that wait, by their placement. */
+  readonly waiting: Readonly<Record<string, WorkflowDefinition<void, number>>>;
   readonly all: readonly AnyWorkflow[];
   /** Time from one step of a run to its next, in ms, measured where steps run. */
   readonly gaps: Samples;
@@ -77,8 +85,13 @@ export function makePrograms(): Programs {
     );
     return Promise.all(steps);
   });
-  const all = [tenSteps, sleeper, fanout, many];
-  return { tenSteps, sleeper, fanout, many, all, gaps, lateness, fanouts };
+  const waiting = {
+    default: defineWaiting("default", {}),
+    leader: defineWaiting("leader", { runOn: "leader" }),
+    auto: defineWaiting("auto", { runOn: "auto" }),
+  };
+  const all = [tenSteps, sleeper, fanout, many, ...Object.values(waiting)];
+  return { tenSteps, sleeper, fanout, many, waiting, all, gaps, lateness, fanouts };
 }
 
 async function workFor({ ms, isBusy }: ManySteps, result: string): Promise<string> {
@@ -88,13 +101,18 @@ async function workFor({ ms, isBusy }: ManySteps, result: string): Promise<strin
   return result;
 }
 
-/** The sequential workflow without its measurements. */
-export async function bareTenSteps(ctx: BareContext): Promise<number> {
-  let sum = 0;
-  for (let at = 0; at < STEPS; at += 1) {
-    sum += numberOf(await ctx.step("step", () => stepResult(at)));
-  }
-  return sum;
+/** Defines a workflow of ten sequential steps that wait. */
+function defineWaiting(
+  name: string,
+  options: Pick<StepOptions, "runOn">,
+): WorkflowDefinition<void, number> {
+  return defineWorkflow({ name: `waiting_${name}`, version: 1 }, async (ctx) => {
+    let sum = 0;
+    for (let at = 0; at < STEPS; at += 1) {
+      sum += numberOf(await ctx.step("step", () => delay(WAIT_MS, stepResult(at)), options));
+    }
+    return sum;
+  });
 }
 
 /** A step's result: 200 bytes as JSON, different for each number. */

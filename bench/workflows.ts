@@ -1,27 +1,24 @@
 /**
  * The workloads of workflow functions:
  *
- * - W1: one run at a time of ten sequential steps. Measures (start call to result) / 10 and the gap between two steps, alternating with a
- *   bare engine (floor.ts).
- * - W2: 2,000 such runs, 64 at a time, repeated nine times, alternating with the bare engine. Reports the median and the slowest.
+ * - W1: one run at a time of ten sequential steps. Measures (start call to result) / 10 and the gap
+ *   between two steps, in turn with the floor of a commit (floor.ts).
+ * - W2: 2,000 such runs, 64 at a time, repeated nine times. Reports the median and the slowest.
  * - W3: 5,000 runs that sleep 1 s.
  * - W4: one run with 100 parallel steps.
  * - W6: one run with 400 parallel steps that wait 5 ms each, and one with 100 that compute for 50 ms each, on any node.
+ * - W8: 2,000 runs, 500 at a time, whose ten steps wait 10 ms as for a request. The placements of
+ *   the steps take turns.
  * - F1: the first hundred runs of W1 on new nodes, one at a time, compared with a hundred after the warm-up of W1.
  *
  * Each checks the results of all its runs. Memory and CPU are those of the measuring process, which is the leader's.
  */
+import type { WorkflowDefinition } from "raftwork";
 import { type Figure, percentile, Samples } from "./figures.ts";
+import { Floor } from "./floor.ts";
 import { measureG1, measureG2 } from "./graphs.ts";
 import { type BenchNode, pssMegabytes } from "./node.ts";
-import {
-  bareTenSteps,
-  expectSum,
-  FANOUT_SUM,
-  type ManySteps,
-  STEPS,
-  STEPS_SUM,
-} from "./programs.ts";
+import { expectSum, FANOUT_SUM, type ManySteps, STEPS, STEPS_SUM } from "./programs.ts";
 
 /** Duration and size; each workload uses the fields that it needs. */
 export interface Amount {
@@ -34,10 +31,13 @@ export interface Amount {
  * take longer to warm up.
  */
 const W1_WARM_UP_MS = { alone: 6000, cluster: 12_000 };
+const FLOOR_WARM_UP_MS = 4000;
+const W1_ROUNDS = 6;
 const W2 = { runs: 2000, atOnce: 64, rounds: 9, warmUpRuns: 10_000 };
 const W3 = { runs: 5000, atOnce: 64, sleepMs: 1000, warmUpSleepMs: 200 };
 const W4_WARM_UP_RUNS = 200;
 const W6_ROUNDS = 5;
+const W8 = { runs: 2000, atOnce: 500, rounds: 3 };
 
 /** Runs a workload on a node. */
 export type Workload = (node: BenchNode, amount: Amount) => Promise<Figure[]>;
@@ -49,48 +49,74 @@ export const workloads: Readonly<Record<string, Workload>> = {
   W3: measureW3,
   W4: measureW4,
   W6: measureW6,
+  W8: measureW8,
   F1: measureF1,
   G1: measureG1,
   G2: measureG2,
 };
 
 async function measureW1(node: BenchNode, { seconds }: Amount): Promise<Figure[]> {
-  const { runtime, put, bare, programs } = node;
-  const puts = new Samples();
-  const bareSteps = new Samples();
-  const steps = new Samples();
-  const ours = (): Promise<number> => runtime.runWorkflow(programs.tenSteps);
-  const floor = (): Promise<number> => bare.run("ten_steps", bareTenSteps);
-  const runFor = async (milliseconds: number, runOne = ours): Promise<Samples> => {
-    const samples = new Samples();
-    const end = performance.now() + milliseconds;
-    for (let now = performance.now(); now < end; ) {
-      expectSum(await runOne(), STEPS_SUM);
-      const after = performance.now();
-      samples.add((after - now) / STEPS);
-      now = after;
-    }
-    return samples;
+  const { runtime, programs } = node;
+  const run = async (): Promise<void> => {
+    expectSum(await runtime.runWorkflow(programs.tenSteps), STEPS_SUM);
   };
-  await runFor(node.nodes > 1 ? W1_WARM_UP_MS.cluster : W1_WARM_UP_MS.alone);
-  await put.run(0.5);
-  await runFor(1000, floor);
-  const warmGaps = programs.gaps.all.length;
-  for (let round = 0; round < 6; round += 1) {
-    for (const sample of (await put.run(seconds / 6)).all) puts.add(sample);
-    for (const sample of (await runFor((seconds * 1000) / 6, floor)).all) bareSteps.add(sample);
-    for (const sample of (await runFor((seconds * 1000) / 6)).all) steps.add(sample);
+  const runs = new Samples();
+  const commits = new Samples();
+  const floor = await Floor.open(node.directory, node.nodes);
+  const commit = (): Promise<void> => floor.commit();
+  let warmGaps = 0;
+  try {
+    await repeatFor(node.nodes > 1 ? W1_WARM_UP_MS.cluster : W1_WARM_UP_MS.alone, run);
+    await repeatFor(FLOOR_WARM_UP_MS, commit);
+    warmGaps = programs.gaps.all.length;
+    for (let round = 0; round < W1_ROUNDS; round += 1) {
+      await repeatFor((seconds * 1000) / W1_ROUNDS, commit, commits);
+      await repeatFor((seconds * 1000) / W1_ROUNDS, run, runs);
+    }
+  } finally {
+    await floor.close();
   }
   const figure = figuresOf("W1", node);
-  const putP50 = percentile(puts.all, 0.5);
+  const floorMs = percentile(commits.all, 0.5);
+  const stepMs = percentile(runs.all, 0.5) / STEPS;
   return [
-    figure("put_p50", putP50, "ms"),
-    figure("bare_step_p50", percentile(bareSteps.all, 0.5), "ms"),
-    figure("step_p50", percentile(steps.all, 0.5), "ms"),
-    figure("step_p99", percentile(steps.all, 0.99), "ms"),
+    figure("floor_p50", floorMs, "ms"),
+    figure("step_p50", stepMs, "ms"),
+    figure("step_p99", percentile(runs.all, 0.99) / STEPS, "ms"),
     figure("gap_p50", percentile(programs.gaps.all.subarray(warmGaps), 0.5), "ms"),
-    figure("step_p50_over_put_p50", percentile(steps.all, 0.5) / putP50, "x"),
+    figure("step_over_floor", stepMs / floorMs, "x"),
   ];
+}
+
+/** Repeats `work` for `durationMs`, and adds the time of each repetition to `times`. */
+async function repeatFor(
+  durationMs: number,
+  work: () => Promise<void>,
+  times?: Samples,
+): Promise<void> {
+  const end = performance.now() + durationMs;
+  for (let before = performance.now(); before < end; before = performance.now()) {
+    await work();
+    times?.add(performance.now() - before);
+  }
+}
+
+/** Runs a workflow of ten steps `runs` times, `atOnce` at a time. Returns the steps a second. */
+async function stepsPerSecond(
+  { runtime }: BenchNode,
+  workflow: WorkflowDefinition<void, number>,
+  { runs, atOnce }: { readonly runs: number; readonly atOnce: number },
+): Promise<number> {
+  let started = 0;
+  const caller = async (): Promise<void> => {
+    while (started < runs) {
+      started += 1;
+      expectSum(await runtime.runWorkflow(workflow), STEPS_SUM);
+    }
+  };
+  const before = performance.now();
+  await Promise.all(Array.from({ length: atOnce }, caller));
+  return (runs * STEPS * 1000) / (performance.now() - before);
 }
 
 async function measureF1(node: BenchNode): Promise<Figure[]> {
@@ -114,46 +140,23 @@ async function measureF1(node: BenchNode): Promise<Figure[]> {
 }
 
 async function measureW2(node: BenchNode): Promise<Figure[]> {
-  const { runtime, programs, bare } = node;
-  const { runs, atOnce, rounds, warmUpRuns } = W2;
-  const batch = async (count: number, runOne: () => Promise<number>): Promise<void> => {
-    let started = 0;
-    const line = async (): Promise<void> => {
-      while (started < count) {
-        started += 1;
-        expectSum(await runOne(), STEPS_SUM);
-      }
-    };
-    await Promise.all(Array.from({ length: atOnce }, line));
-  };
-  const ours = (): Promise<number> => runtime.runWorkflow(programs.tenSteps);
-  await batch(warmUpRuns, ours);
-  const floor = (): Promise<number> => bare.run("ten_steps", bareTenSteps);
-  await batch(runs, floor);
-  const elapsedMs = new Samples();
-  const bareMs = new Samples();
+  const { tenSteps } = node.programs;
+  await stepsPerSecond(node, tenSteps, { runs: W2.warmUpRuns, atOnce: W2.atOnce });
+  const rates = new Samples();
   const cpuMs = new Samples();
-  for (let round = 0; round < rounds; round += 1) {
-    const floorAt = performance.now();
-    await batch(runs, floor);
-    bareMs.add(performance.now() - floorAt);
+  for (let round = 0; round < W2.rounds; round += 1) {
     const cpuBefore = process.cpuUsage();
-    const startedAt = performance.now();
-    await batch(runs, ours);
-    elapsedMs.add(performance.now() - startedAt);
+    rates.add(await stepsPerSecond(node, tenSteps, W2));
     const cpu = process.cpuUsage(cpuBefore);
     cpuMs.add((cpu.user + cpu.system) / 1000);
   }
-  const perSecond = (part: number): number => (runs / percentile(elapsedMs.all, part)) * 1000;
   const figure = figuresOf("W2", node);
-  const bareSteps = (runs / percentile(bareMs.all, 0.5)) * 1000 * STEPS;
   return [
-    figure("bare_steps_per_s", bareSteps, "steps/s"),
-    figure("steps_per_s", perSecond(0.5) * STEPS, "steps/s"),
-    figure("steps_per_s_slowest", perSecond(1) * STEPS, "steps/s"),
-    figure("workflows_per_s", perSecond(0.5), "workflows/s"),
+    figure("steps_per_s", percentile(rates.all, 0.5), "steps/s"),
+    figure("steps_per_s_slowest", percentile(rates.all, 0), "steps/s"),
+    figure("workflows_per_s", percentile(rates.all, 0.5) / STEPS, "workflows/s"),
     figure("pss_mb", pssMegabytes(), "MB"),
-    figure("cpu_ms_per_workflow", percentile(cpuMs.all, 0.5) / runs, "ms"),
+    figure("cpu_ms_per_workflow", percentile(cpuMs.all, 0.5) / W2.runs, "ms"),
   ];
 }
 
@@ -229,6 +232,28 @@ async function measureW6(node: BenchNode): Promise<Figure[]> {
     figure("busy100_of_50ms_p50", computes.ms, "ms"),
     figure("busy100_nodes", computes.nodes, "nodes"),
   ];
+}
+
+async function measureW8(node: BenchNode): Promise<Figure[]> {
+  const placements = Object.entries(node.programs.waiting).map(([name, workflow]) => ({
+    name,
+    workflow,
+    rates: new Samples(),
+  }));
+  for (let round = 0; round <= W8.rounds; round += 1) {
+    for (const { workflow, rates } of placements) {
+      const rate = await stepsPerSecond(node, workflow, W8);
+      // The first round is the warm-up.
+      if (round > 0) rates.add(rate);
+    }
+  }
+  const medians = new Map(placements.map(({ name, rates }) => [name, percentile(rates.all, 0.5)]));
+  const onLeader = medians.get("leader") ?? Number.NaN;
+  const figure = figuresOf("W8", node);
+  return [...medians].flatMap(([name, rate]) => [
+    figure(`${name}_steps_per_s`, rate, "steps/s"),
+    ...(name === "leader" ? [] : [figure(`${name}_over_leader`, rate / onLeader, "x")]),
+  ]);
 }
 
 function figuresOf(

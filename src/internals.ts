@@ -4,8 +4,6 @@
  */
 export { Machine } from "./machine/machine.ts";
 export { HISTORY_LIMITS, RETENTION } from "./model/base/limits.ts";
-export type { LogEvent, ReplicatedLog } from "./model/state/replicated-log.ts";
-export { LogHost } from "./replica/log-host.ts";
 export { openInlineCore } from "./runtime/inline-core.ts";
 export type { NodeCore } from "./runtime/node-core.ts";
 export { openNodeParts } from "./runtime/node-parts.ts";
@@ -14,9 +12,7 @@ export { RunClient } from "./runtime/run-client.ts";
 export { RingPort, ThreadRing } from "./runtime/thread/ring.ts";
 export { DataCipher } from "./storage/encryption/data-cipher.ts";
 export { JournalOnDisk } from "./storage/journal/disk.ts";
-export { STORAGE_FORMAT_VERSION } from "./storage/journal/records.ts";
 export { LevelBackend } from "./storage/level-backend.ts";
-export { NodeStore } from "./storage/node-store.ts";
 export { openNode } from "./testing/custom-runtime.ts";
 export { ChurnMap } from "./util/churn-map.ts";
 export { openRunQueue } from "./util/contention.ts";
