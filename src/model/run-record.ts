@@ -15,10 +15,8 @@ import { failureFromWire, failureToWire } from "./commands/failure-wire.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./commands/queue-commands.ts";
 import type { ChildRecord } from "./commands/run-links.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./commands/run-links.ts";
-import { decodeUsual } from "./commands/run-wire.ts";
 import type { RunEvent } from "./history-event.ts";
 import type { RunName } from "./state/state-keys.ts";
-import { encodeMessage } from "./wire/message-writer.ts";
 import { type Cursor, readVarint, varintSize } from "./wire/varint.ts";
 import {
   choice,
@@ -134,7 +132,7 @@ export interface MachineRecord {
 /** Encodes a run record. */
 export function encodeRunRecord(record: RunRecord): Uint8Array {
   const hasEnded = record.status !== "running";
-  return encodeRow(raftwork.RunRecord, {
+  return raftwork.RunRecord.encode({
     runId: record.runId,
     workflowName: record.workflowName,
     workflowVersion: record.workflowVersion,
@@ -153,7 +151,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     forkedTo: record.forkedTo ?? null,
     dismissedAt: record.dismissedAt ?? null,
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
-  });
+  }).finish(UNTIL_SAVED);
 }
 
 /** Decodes a run record; its bytes are views. @throws {MalformedBytesError} if it is malformed. */
@@ -201,7 +199,7 @@ function forkedToFromWire(wire: raftwork.ForkedRun.$Properties): RunName {
 /** Encodes a pending operation. */
 export function encodeOperationRecord(record: OperationRecord): Uint8Array {
   const { deadline, attempt, failure, lastHeartbeat, child, place, debounceKey } = record;
-  return encodeRow(raftwork.OperationRecord, {
+  return raftwork.OperationRecord.encode({
     deadline,
     attempt,
     failure: failure === null ? null : failureToWire(failure),
@@ -213,7 +211,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     isSettled: record.isSettled === true ? true : null,
     place: place === undefined ? null : queueEntryToWire(place),
     debounceKey: debounceKey ?? null,
-  });
+  }).finish(UNTIL_SAVED);
 }
 
 /** Decodes a pending operation; its payloads are views. @throws {MalformedBytesError} if it is malformed. */
@@ -248,7 +246,7 @@ function childFromWire(wire: raftwork.ChildRecord.$Properties): ChildRecord {
 /** Encodes a request's outcome. */
 export function encodeRequestRecord(record: RequestRecord): Uint8Array {
   const { machineTime, runNumber, status } = record;
-  return encodeRow(raftwork.RequestRecord, {
+  return raftwork.RequestRecord.encode({
     machineTime,
     outcome: REQUEST_OUTCOMES.indexOf(record.outcome),
     runNumber,
@@ -257,7 +255,7 @@ export function encodeRequestRecord(record: RequestRecord): Uint8Array {
     kept: record.kept === true ? true : null,
     answerSeq: record.answerSeq ?? null,
     workflowId: record.workflowId ?? null,
-  });
+  }).finish(UNTIL_SAVED);
 }
 
 /** Decodes a request's outcome. @throws {MalformedBytesError} if it is malformed. */
@@ -281,12 +279,12 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
 /** Encodes the head of a workflow id. */
 export function encodeHead(head: WorkflowHead): Uint8Array {
   const { runNumber, runsKept, chainFrom, chainStartedAt } = head;
-  return encodeRow(raftwork.WorkflowHead, {
+  return raftwork.WorkflowHead.encode({
     runNumber,
     runsKept,
     chainFrom: chainFrom ?? null,
     chainStartedAt: chainStartedAt ?? null,
-  });
+  }).finish(UNTIL_SAVED);
 }
 
 /** Decodes the head of a workflow id. @throws {MalformedBytesError} if it is malformed. */
@@ -304,7 +302,9 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
 
 /** Encodes the machine record. */
 export function encodeMachineRecord({ machineTime, endedRuns }: MachineRecord): Uint8Array {
-  return encodeRow(raftwork.MachineRecord, { machineTime, endedRuns: endedRuns || null });
+  return raftwork.MachineRecord.encode({ machineTime, endedRuns: endedRuns || null }).finish(
+    UNTIL_SAVED,
+  );
 }
 
 /** Decodes the machine record. @throws {MalformedBytesError} if it is malformed. */
@@ -378,10 +378,7 @@ export function decodeCommandOf(
   at: { group: number; index: number },
 ): Command {
   const end = record.length - TAIL_BYTES;
-  return (
-    decodeUsual(record, end - commandBytes, end) ??
-    decodeCommand(commandOf(record, commandBytes), at)
-  );
+  return decodeCommand(record, at, end - commandBytes, end);
 }
 
 /** Fills in the size of the history, once the event's run is known. */
@@ -520,11 +517,3 @@ export const RUN_FLAGS = {
 
 /** The name of a flag. */
 export type RunFlag = keyof typeof RUN_FLAGS;
-
-/** Encodes a row of the state. */
-function encodeRow<Wire>(
-  message: { encode(wire: Wire, writer?: never): unknown },
-  wire: NoInfer<Wire>,
-): Uint8Array {
-  return encodeMessage(message, wire, UNTIL_SAVED);
-}

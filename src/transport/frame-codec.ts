@@ -5,9 +5,8 @@
  * in memory. A frame that cannot be decoded has no effect.
  */
 import { crc32 } from "node:zlib";
-import protobuf from "protobufjs/minimal.js";
 import { raftwork } from "../gen/raftwork.js";
-import { bytes, choice, decodeWith, flag, malformed, uint32, uint64 } from "../model/wire/wire.ts";
+import { choice, decodeWith, malformed, uint64 } from "../model/wire/wire.ts";
 import { isLocalType } from "../raft/message-check.ts";
 import {
   type ConfState,
@@ -17,11 +16,11 @@ import {
   type Message,
   makeEntry,
   makeMessage,
-  NO_BYTES,
   NO_ENTRIES,
   type Snapshot,
 } from "../raft/types.ts";
 import { invariant } from "../util/assert.ts";
+import { MessageReader, MessageWriter, NO_TAG } from "../util/protobuf.ts";
 import { nodeName, own } from "./records.ts";
 import type { GroupMessage, NodeName } from "./transport.ts";
 
@@ -31,12 +30,11 @@ export interface Route {
   readonly to: NodeName;
 }
 
+/** The numbers of the types that nodes send to each other. */
 const MESSAGE_NUMBERS: ReadonlyMap<string, number> = new Map(
-  MESSAGE_TYPES.map((type, number) => [type, number]),
+  MESSAGE_TYPES.flatMap((type, number) => (isLocalType(type) ? [] : [[type, number]])),
 );
-const ENTRY_NUMBERS: ReadonlyMap<string, number> = new Map(
-  ENTRY_TYPES.map((type, number) => [type, number]),
-);
+const UINT64_FIELDS = ["to", "from", "term", "logTerm", "index", "commit", "rejectHint"] as const;
 const TAG_ROUTE = 0x0a;
 const TAG_CHECKSUM = 0x15;
 const TAG_MESSAGE = 0x1a;
@@ -64,22 +62,19 @@ export function messageBytesMax(message: Message): number {
 
 /** Encodes the route, which is the prefix of every frame between two nodes. */
 export function encodeRoute(route: Route): Uint8Array {
-  const writer = protobuf.Writer.create();
-  raftwork.Route.encode(route, writer.uint32(TAG_ROUTE).fork()).ldelim();
-  return writer.finish();
+  return raftwork.Frame.encode({ route }).finish();
 }
 
 /** Encodes a frame. `route` comes from {@link encodeRoute}. */
 export function encodeFrame(route: Uint8Array, messages: readonly GroupMessage[]): Uint8Array {
-  const writer = protobuf.Writer.create();
-  writer.raw(route).uint32(TAG_CHECKSUM).fixed32(0);
+  const writer = MessageWriter.create().bytes(NO_TAG, route).fixed32(TAG_CHECKSUM, 0);
   for (const message of messages) {
-    raftwork.RaftMessage.encode(recordOf(message), writer.uint32(TAG_MESSAGE).fork()).ldelim();
+    raftwork.RaftMessage.encode(recordOf(message), writer.fork(TAG_MESSAGE)).ldelim();
   }
   const frame = writer.finish();
   const start = route.length + CHECKSUM_BYTES;
-  const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
-  view.setUint32(start - 4, crc32(frame.subarray(start)), true);
+  const checksum = crc32(frame.subarray(start));
+  for (let byte = 0; byte < 4; byte += 1) frame[start - 4 + byte] = checksum >>> (8 * byte);
   return frame;
 }
 
@@ -93,7 +88,7 @@ export function hasRoute(frame: Uint8Array, route: Uint8Array): boolean {
 /** Decodes a frame's route; used when it is not the expected one. @throws {MalformedBytesError} when the frame has none. */
 export function decodeRoute(frame: Uint8Array): Route {
   const record = decodeWith("frame", () => {
-    const reader = protobuf.Reader.create(frame);
+    const reader = new MessageReader(frame);
     if (reader.uint32() !== TAG_ROUTE) malformed("frame.route", "a route first", "something else");
     return raftwork.Route.decode(reader, reader.uint32());
   });
@@ -110,14 +105,13 @@ export function decodeFrame(frame: Uint8Array, routeBytes: number): readonly Gro
   if (frame.length < start || frame[routeBytes] !== TAG_CHECKSUM) {
     malformed("frame.checksum", "a checksum after the route", "none");
   }
-  const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
-  const body = frame.subarray(start);
-  const expected = view.getUint32(start - 4, true);
-  const found = crc32(body);
+  const reader = new MessageReader(frame, start - 4);
+  const expected = reader.fixed32();
+  const found = crc32(frame.subarray(start));
   if (found !== expected) malformed("frame.checksum", `${expected}`, `${found}`);
   // The body excludes the route and checksum. It is still a valid Frame, because both fields are optional.
-  const record = decodeWith("frame", () => raftwork.Frame.decode(body));
-  return (record.messages ?? []).map(messageOf);
+  const record = decodeWith("frame", () => raftwork.Frame.decode(reader));
+  return (record.messages as raftwork.RaftMessage[]).map(messageOf);
 }
 
 /** Encodes a single message, for the header of a snapshot. */
@@ -135,8 +129,7 @@ export function decodeMessage(encoded: Uint8Array): GroupMessage {
 function recordOf({ group, message }: GroupMessage): raftwork.RaftMessage.$Properties {
   const { type, snapshot } = message;
   const number = MESSAGE_NUMBERS.get(type);
-  invariant(number !== undefined, () => `a message of type ${type} has no wire number`);
-  invariant(!isLocalType(type), () => `a message of type ${type} is not for another node`);
+  if (number === undefined) invariant(false, `a message of type ${type} is not for another node`);
   return {
     group,
     type: number,
@@ -145,7 +138,7 @@ function recordOf({ group, message }: GroupMessage): raftwork.RaftMessage.$Prope
     term: message.term,
     logTerm: message.logTerm,
     index: message.index,
-    entries: message.entries.length === 0 ? [] : message.entries.map(entryRecord),
+    entries: message.entries.length === 0 ? null : message.entries.map(entryRecord),
     commit: message.commit,
     snapshot: snapshot === null ? null : snapshotRecord(snapshot),
     reject: message.reject,
@@ -157,7 +150,7 @@ function recordOf({ group, message }: GroupMessage): raftwork.RaftMessage.$Prope
 }
 
 function entryRecord(entry: Entry): raftwork.RaftEntry.$Properties {
-  const type = ENTRY_NUMBERS.get(entry.type) ?? 0;
+  const type = ENTRY_TYPES.indexOf(entry.type);
   return { term: entry.term, index: entry.index, type, data: entry.data };
 }
 
@@ -177,47 +170,47 @@ function snapshotRecord(snapshot: Snapshot): raftwork.RaftSnapshot.$Properties {
   };
 }
 
-function messageOf(record: raftwork.RaftMessage.$Properties): GroupMessage {
-  const type = choice(MESSAGE_TYPES, record.type, "message.type");
-  if (isLocalType(type)) malformed("message.type", "a type for other nodes", type);
-  const { entries, context, snapshot } = record;
+function messageOf(record: raftwork.RaftMessage): GroupMessage {
+  const type = MESSAGE_TYPES[record.type] ?? choice(MESSAGE_TYPES, record.type, "message.type");
+  if (!MESSAGE_NUMBERS.has(type)) malformed("message.type", "a type for other nodes", type);
+  const { to, from, term, logTerm, index, commit, rejectHint, entries, snapshot } = record;
+  if (Math.max(to, from, term, logTerm, index, commit, rejectHint) > Number.MAX_SAFE_INTEGER) {
+    for (const field of UINT64_FIELDS) uint64(record[field], `message.${field}`);
+  }
   const message = makeMessage({
     type,
-    to: uint64(record.to, "message.to"),
-    from: uint64(record.from, "message.from"),
-    term: uint64(record.term, "message.term"),
-    logTerm: uint64(record.logTerm, "message.logTerm"),
-    index: uint64(record.index, "message.index"),
-    entries:
-      entries === undefined || entries === null || entries.length === 0
-        ? NO_ENTRIES
-        : entries.map(entryOf),
-    commit: uint64(record.commit, "message.commit"),
-    snapshot: snapshot === undefined || snapshot === null ? null : snapshotOf(snapshot),
-    reject: flag(record.reject, "message.reject"),
-    rejectHint: uint64(record.rejectHint, "message.rejectHint"),
-    hostSilent: flag(record.hostSilent, "message.hostSilent"),
-    waitTicks: uint32(record.waitTicks, "message.waitTicks"),
-    context: owned(context, "message.context"),
+    to,
+    from,
+    term,
+    logTerm,
+    index,
+    entries: entries.length === 0 ? NO_ENTRIES : (entries as raftwork.RaftEntry[]).map(entryOf),
+    commit,
+    snapshot: snapshot ? snapshotOf(snapshot as raftwork.RaftSnapshot) : null,
+    reject: record.reject,
+    rejectHint,
+    hostSilent: record.hostSilent,
+    waitTicks: record.waitTicks,
+    context: own(record.context),
   });
-  return { group: uint32(record.group, "message.group"), message };
+  return { group: record.group, message };
 }
 
-function entryOf(record: raftwork.RaftEntry.$Properties): Entry {
+function entryOf(record: raftwork.RaftEntry): Entry {
   return makeEntry({
     term: uint64(record.term, "entry.term"),
     index: uint64(record.index, "entry.index"),
     type: choice(ENTRY_TYPES, record.type, "entry.type"),
-    data: owned(record.data, "entry.data"),
+    data: own(record.data),
   });
 }
 
-function snapshotOf(record: raftwork.RaftSnapshot.$Properties): Snapshot {
+function snapshotOf(record: raftwork.RaftSnapshot): Snapshot {
   return {
     index: uint64(record.index, "snapshot.index"),
     term: uint64(record.term, "snapshot.term"),
     confState: confStateOf(record.confState ?? {}),
-    data: owned(record.data, "snapshot.data"),
+    data: own(record.data),
   };
 }
 
@@ -229,11 +222,6 @@ function confStateOf(record: raftwork.ConfStateRecord.$Properties): ConfState {
     votersOutgoing: ids(record.votersOutgoing),
     learners: ids(record.learners),
     learnersNext: ids(record.learnersNext),
-    autoLeave: flag(record.autoLeave, "snapshot.confState.autoLeave"),
+    autoLeave: record.autoLeave === true,
   };
-}
-
-function owned(value: unknown, field: string): Uint8Array {
-  const view = bytes(value, field);
-  return view.length === 0 ? NO_BYTES : own(view);
 }

@@ -286,8 +286,7 @@ describe("machine time", () => {
 
 describe("a batch that cannot be decoded", () => {
   const newer = raftwork.Command.encode({})
-    .uint32((99 << 3) | 2)
-    .string("new")
+    .string((99 << 3) | 2, "new")
     .finish();
 
   test.each<{ name: string; last: Uint8Array }>([

@@ -1,6 +1,5 @@
 // Commands, batches and records survive the round trip, and all other bytes are rejected with one error class.
 import * as fc from "fast-check";
-import protobuf from "protobufjs/minimal.js";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
@@ -10,7 +9,6 @@ import {
   RETIRE_RUNS_MAX,
 } from "../../src/model/base/limits.ts";
 import { REPLAY_RULES_LEVEL } from "../../src/model/base/replay-rules.ts";
-import { decodeCheckpoint } from "../../src/model/commands/checkpoint-wire.ts";
 import { type Command, decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";
 import {
   COMMAND_LEVEL,
@@ -88,43 +86,22 @@ describe("commands", () => {
     fc.assert(property, { seed: 70, numRuns: cases(500) });
   });
 
-  test("of checkpoints are decoded by the hand-written decoder as by the generated code, or fall back to it (SEED=77)", () => {
-    const ascii = fc.string({ unit: "binary-ascii", minLength: 1, maxLength: 200 });
-    const value = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), largePayload);
-    const own = fc
-      .record({
-        workflowId: ascii,
-        runId: bytes16,
-        key: ascii,
-        value,
-        tookMs: fc.constantFrom(0, 1, 127, 128, 100_000),
-      })
-      .map((wire) => raftwork.Checkpoint.encode(wire).finish());
-    // As in a history record, other bytes precede and follow the command.
-    const decodeInRecord = (checkpoint: Uint8Array) => {
-      const command = protobuf.Writer.create().uint32(0x12).bytes(checkpoint).finish();
-      return decodeCheckpoint(Buffer.from([9, ...command, 0x30, 1]), 1, 1 + command.length);
+  test("are decoded inside a record as they are alone, whatever follows them (SEED=77)", () => {
+    const outcome = (decode: () => Command): unknown => {
+      try {
+        return decode();
+      } catch (error) {
+        return (error as Error).constructor;
+      }
     };
-    const whole = fc.property(own, (bytes) => {
-      expect(decodeInRecord(bytes)).not.toBeNull();
+    const valid = command.map(encodeCommand);
+    const property = fc.property(fc.oneof(valid, mangled(valid)), (bytes) => {
+      const record = Buffer.from([9, ...bytes, 0x30, 1]);
+      expect(outcome(() => decodeCommand(record, at, 1, 1 + bytes.length))).toEqual(
+        outcome(() => decodeCommand(plainBytes(bytes), at)),
+      );
     });
-    fc.assert(whole, { seed: 77, numRuns: cases(300) });
-    let read = 0;
-    const property = fc.property(fc.oneof(own, mangled(own)), (bytes) => {
-      const checkpoint = decodeInRecord(bytes);
-      if (checkpoint === null) return;
-      read += 1;
-      const { workflowId, runId, key, value, failure, tookMs } = raftwork.Checkpoint.decode(bytes);
-      expect(checkpoint.tookMs ?? 0).toBe(uint64(tookMs, "tookMs"));
-      expect(failure).toBeNull();
-      expect(checkpoint).toMatchObject({ type: "Checkpoint", workflowId, key });
-      expect(Buffer.compare(checkpoint.runId, runId)).toBe(0);
-      const payload = checkpoint.outcome.type === "value" ? checkpoint.outcome.payload : null;
-      expect(payload !== null && Buffer.compare(payload, value)).toBe(0);
-      expect(Buffer.isBuffer(checkpoint.runId) || Buffer.isBuffer(payload)).toBe(false);
-    });
-    fc.assert(property, { seed: 77, numRuns: 3000 });
-    expect(read).toBeGreaterThan(1500);
+    fc.assert(property, { seed: 77, numRuns: cases(1000) });
   });
 
   test("that are malformed are refused with one of two errors (SEED=72)", () => {
@@ -143,8 +120,7 @@ describe("commands", () => {
   test("are decoded despite fields that a newer version has added (SEED=79)", () => {
     const property = fc.property(command, fc.boolean(), (input, isFirst) => {
       const added = raftwork.Command.encode({})
-        .uint32((99 << 3) | 2)
-        .string("new")
+        .string((99 << 3) | 2, "new")
         .finish();
       const own = encodeCommand(input);
       const both = Buffer.concat(isFirst ? [added, own] : [own, added]);
@@ -201,8 +177,7 @@ describe("commands", () => {
 
   test("of a newer version are reported with group and index", () => {
     const newer = raftwork.Command.encode({})
-      .uint32((99 << 3) | 2)
-      .string("new")
+      .string((99 << 3) | 2, "new")
       .finish();
     expect(() => decodeCommand(newer, at)).toThrow(UnknownCommandError);
     expect(() => decodeCommand(newer, at)).toThrow("group 3 at index 7");
@@ -315,11 +290,10 @@ describe("commands", () => {
   });
 
   test("with a number past 2^53 are refused", () => {
-    const inner = raftwork.TimerSet.encode({ ...REFERENCE, key: "sleep#0" }).uint32(4 << 3);
-    const timerSet = inner.uint64("18446744073709551615").finish();
+    const inner = raftwork.TimerSet.encode({ ...REFERENCE, key: "sleep#0" });
+    const timerSet = inner.varint(4 << 3, 2 ** 53).finish();
     const encoded = raftwork.Command.encode({})
-      .uint32((6 << 3) | 2)
-      .bytes(timerSet)
+      .bytes((6 << 3) | 2, timerSet)
       .finish();
     expect(() => decodeCommand(encoded, at)).toThrow("TimerSet.durationMs");
   });

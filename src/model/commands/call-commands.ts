@@ -270,7 +270,7 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
       runNumber: someUint64(wire.runNumber, "PromiseSettled.runNumber"),
       requestId: id(wire.requestId, "PromiseSettled.requestId"),
       key: keyFromWire(wire.key, "PromiseSettled.key"),
-      outcome: outcomeFromWire(wire, "PromiseSettled"),
+      outcome: outcomeFromWire(wire),
     }),
   }),
   Update: tableForm(11, "Update", { ...MESSAGE_FIELDS, isUnvalidated: MESSAGE_FIELDS.keepId }),

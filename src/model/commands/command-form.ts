@@ -4,6 +4,8 @@
  */
 
 import { raftwork } from "../../gen/raftwork.js";
+import { type MessageReader, MessageWriter } from "../../util/protobuf.ts";
+import { ID_BYTES } from "../base/limits.ts";
 import { type Fields, type MessageClass, messageCodec } from "../wire/message-codec.ts";
 import { bytes, id, malformed, text } from "../wire/wire.ts";
 import type { Command, Failure, Outcome, RunRef } from "./command.ts";
@@ -13,13 +15,17 @@ type Wire = raftwork.Command.$Properties;
 type Field = NonNullable<Wire["kind"]>;
 type Own<F extends Field> = NonNullable<Wire[F]>;
 
+/** The lowest three bits of the tag of a nested message. */
+export const WIRE_TYPE_MESSAGE = 2;
+
 /** Encoder and decoders of one command type. */
 export interface CommandForm<C> {
   /** Its field number in proto/command.proto. Never changes. */
   readonly number: number;
-  readonly toWire: (command: C) => Wire;
+  /** Encodes a Command with this one field. */
+  readonly encode: (command: C) => Uint8Array;
   /** Decodes the command's own message. @throws {MalformedBytesError} if a field is invalid. */
-  readonly decode: (own: Uint8Array) => C;
+  readonly decode: (own: MessageReader) => C;
   /** Extracts the command from a generated Command; null if that has another type. */
   readonly pick: (wire: Wire) => C | null;
 }
@@ -35,7 +41,7 @@ export function commandForm<F extends Field, C>(
   field: F,
   codec: {
     /** The generated message class. */
-    readonly message: { decode(own: Uint8Array): Own<F> };
+    readonly message: MessageClass<Own<F>>;
     readonly toWire: (command: C) => Own<F>;
     readonly fromWire: (wire: Own<F>) => C;
   },
@@ -43,7 +49,13 @@ export function commandForm<F extends Field, C>(
   const { message, toWire, fromWire } = codec;
   return {
     number,
-    toWire: (command) => ({ [field]: toWire(command) }),
+    encode: (command) => {
+      const writer = MessageWriter.create().fork(number * 8 + WIRE_TYPE_MESSAGE);
+      return message
+        .encode(toWire(command) as never, writer)
+        .ldelim()
+        .finish();
+    },
     decode: (own) => fromWire(message.decode(own)),
     pick: (wire) => {
       const own = wire[field];
@@ -82,9 +94,10 @@ export function refFromWire(
   wire: { workflowId?: string | null | undefined; runId?: Uint8Array | null | undefined },
   command: string,
 ): RunRef {
-  const workflowId = text(wire.workflowId, `${command}.workflowId`);
-  if (workflowId === "") malformed(`${command}.workflowId`, "an id", '""');
-  return { workflowId, runId: id(wire.runId, `${command}.runId`) };
+  // Every step passes here, so the names of the fields are built only for an error.
+  const { workflowId, runId } = wire;
+  if (!workflowId) return malformed(`${command}.workflowId`, "an id", '""');
+  return { workflowId, runId: runId?.length === ID_BYTES ? runId : id(runId, `${command}.runId`) };
 }
 
 /** Encodes an outcome as a `value` or `failure` field. */
@@ -97,10 +110,10 @@ export function outcomeToWire(
 }
 
 /** Decodes an outcome from the `value` and `failure` fields. */
-export function outcomeFromWire(wire: OutcomeWire, command: string): Outcome {
+export function outcomeFromWire(wire: OutcomeWire): Outcome {
   return wire.failure
     ? { type: "failure", failure: failureFromWire(wire.failure, 0) }
-    : { type: "value", payload: bytes(wire.value, `${command}.value`) };
+    : { type: "value", payload: bytes(wire.value, "outcome.value") };
 }
 
 interface OutcomeWire {

@@ -7,9 +7,8 @@
 
 import { UnknownCommandError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import { encodeMessage } from "../wire/message-writer.ts";
-import { type Cursor, readVarint } from "../wire/varint.ts";
-import { decodeWith } from "../wire/wire.ts";
+import { MessageReader } from "../../util/protobuf.ts";
+import { undecodable } from "../wire/wire.ts";
 import {
   CALL_FORMS,
   type Cancel,
@@ -22,8 +21,7 @@ import {
   type TerminateCall,
   type Update,
 } from "./call-commands.ts";
-import { encodeCheckpoint } from "./checkpoint-wire.ts";
-import type { CommandForm, FormsOf } from "./command-form.ts";
+import { type CommandForm, type FormsOf, WIRE_TYPE_MESSAGE } from "./command-form.ts";
 import {
   GROUP_FORMS,
   type MemberChange,
@@ -61,7 +59,6 @@ import {
   type Send,
   type Sent,
 } from "./run-links.ts";
-import { decodeUsual } from "./run-wire.ts";
 import { STREAM_FORMS, type StreamWrite } from "./stream-commands.ts";
 
 export { ID_BYTES } from "../base/limits.ts";
@@ -191,50 +188,40 @@ const FORMS: FormsOf<Command> = {
 
 type Reading = Pick<CommandForm<Command>, "number" | "decode" | "pick">;
 const READINGS: readonly Reading[] = Object.values(FORMS);
-const BY_NUMBER: ReadonlyMap<number, Reading> = new Map(
-  READINGS.map((reading) => [reading.number, reading]),
+const BY_TAG: ReadonlyMap<number, Reading> = new Map(
+  READINGS.map((reading) => [reading.number * 8 + WIRE_TYPE_MESSAGE, reading]),
 );
 
 /** Encodes a command. This happens once: disks, peers and apply all see these bytes. */
 export function encodeCommand(command: Command): Uint8Array {
-  if (command.type === "Checkpoint" && command.outcome.type === "value") {
-    const { workflowId, runId, key, outcome, tookMs } = command;
-    return encodeCheckpoint({ workflowId, runId, key, payload: outcome.payload, tookMs });
-  }
   // The form of the command's type accepts it, which the compiler cannot see.
-  const { toWire } = FORMS[command.type] as Pick<CommandForm<never>, "toWire">;
-  return encodeMessage(raftwork.Command, toWire(command as never));
+  return (FORMS[command.type] as Pick<CommandForm<never>, "encode">).encode(command as never);
 }
 
 /**
- * Decodes a command. Its bytes fields are views into `encoded`, so copy what you keep.
+ * Decodes the command between `from` and `end`. Its bytes fields are views into `encoded`, so copy what you keep.
  * @throws {MalformedBytesError} if the bytes are not a command.
  * @throws {UnknownCommandError} if a newer version wrote it.
  */
-export function decodeCommand(encoded: Uint8Array, at: { group: number; index: number }): Command {
-  const command =
-    decodeUsual(encoded, 0, encoded.length) ??
-    decodeWith("command", () => decodeAlone(encoded) ?? decodeAny(encoded));
+export function decodeCommand(
+  encoded: Uint8Array,
+  at: { group: number; index: number },
+  from = 0,
+  end: number = encoded.length,
+): Command {
+  let command: Command | null;
+  try {
+    const reader = new MessageReader(encoded, from, end);
+    // Our encoder writes exactly one field, so there is no need to look at all those of a Command.
+    const own = from < end ? BY_TAG.get(reader.tag()) : undefined;
+    const isAlone = own !== undefined && reader.size() + reader.pos === end;
+    command = isAlone ? own.decode(reader) : decodeAny(encoded.subarray(from, end));
+  } catch (cause) {
+    return undecodable("command", cause);
+  }
   if (command === null) throw new UnknownCommandError(at);
   return command;
 }
-
-/**
- * Fast path for the output of our encoder: exactly one message. The generated code deletes all other oneof fields from each command it
- * decodes, which is a third of the time to decode a checkpoint.
- */
-function decodeAlone(encoded: Uint8Array): Command | null {
-  const cursor: Cursor = { bytes: encoded, at: 0 };
-  if (encoded.length === 0) return null;
-  const tag = readVarint(cursor, "command");
-  const own = tag % 8 === WIRE_TYPE_MESSAGE ? BY_NUMBER.get(Math.floor(tag / 8)) : undefined;
-  if (own === undefined) return null;
-  const length = readVarint(cursor, "command");
-  if (cursor.at + length !== encoded.length) return null;
-  return own.decode(encoded.subarray(cursor.at));
-}
-
-const WIRE_TYPE_MESSAGE = 2;
 
 /** Decodes any other well-formed command, with fields in another order or fields added by a newer version. */
 function decodeAny(encoded: Uint8Array): Command | null {

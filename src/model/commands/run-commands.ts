@@ -169,7 +169,7 @@ export interface RunContinueAsNew extends RunRef {
   readonly start: RunStart;
 }
 
-// The commands of RUN_FORMS. A checkpoint with a value is normally encoded and decoded by checkpoint-wire.ts.
+// The commands of RUN_FORMS.
 
 type RunCommand =
   | Checkpoint
@@ -192,11 +192,10 @@ type RunCommand =
 export const RUN_FORMS: FormsOf<RunCommand> = {
   Checkpoint: commandForm(2, "checkpoint", {
     message: raftwork.Checkpoint,
-    toWire: ({ outcome, tookMs = 0, ...rest }: Checkpoint) => ({
-      ...rest,
-      ...outcomeToWire(outcome),
-      tookMs,
-    }),
+    toWire: ({ workflowId, runId, key, outcome, tookMs = 0 }: Checkpoint) =>
+      outcome.type === "value"
+        ? { workflowId, runId, key, value: outcome.payload, tookMs }
+        : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs },
     fromWire: checkpointFromWire,
   }),
   StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
@@ -268,7 +267,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       type: "UpdateCompleted",
       ...refFromWire(wire, "UpdateCompleted"),
       key: keyFromWire(wire.key, "UpdateCompleted.key"),
-      outcome: outcomeFromWire(wire, "UpdateCompleted"),
+      outcome: outcomeFromWire(wire),
       requestId: id(wire.requestId, "UpdateCompleted.requestId"),
     }),
   }),
@@ -291,13 +290,13 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
 };
 
 function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
-  const outcome = outcomeFromWire(wire, "Checkpoint");
+  const outcome = outcomeFromWire(wire);
   // No spread in the most frequent commands: after one, each property is added on the slow path.
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
-  const checkpoint = { type: "Checkpoint", workflowId, runId, key, outcome } as const;
-  return tookMs === 0 ? checkpoint : { ...checkpoint, tookMs };
+  if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome };
+  return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
 }
 
 function attemptStartedFromWire(wire: raftwork.StepAttemptStarted.$Properties): StepAttemptStarted {

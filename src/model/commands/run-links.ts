@@ -203,8 +203,7 @@ const SENT_FORMS = [
 
 function encodeCall(call: SentCall | OutboxCall): Uint8Array {
   // The form of the call's type accepts it, which the compiler cannot see.
-  const { toWire } = CALL_FORMS[call.type] as Pick<CommandForm<never>, "toWire">;
-  return raftwork.Command.encode(toWire(call as never)).finish();
+  return (CALL_FORMS[call.type] as Pick<CommandForm<never>, "encode">).encode(call as never);
 }
 
 function decodeSentCall(encoded: Uint8Array): SentCall {

@@ -5,9 +5,10 @@
  * Fields are validated in the order of the table, and errors name them as `Message.field`. The generated encoders omit zero, false and
  * empty values, so a table does not need to.
  *
- * A table makes several calls for each field. Messages on the path of every step or run are written by hand, and so are those whose fields
+ * A table makes several calls for each field. Messages on the path of every step or run are converted by hand, and so are those whose fields
  * depend on each other.
  */
+import type { MessageReader, MessageWriter } from "../../util/protobuf.ts";
 import { choice, decodeWith, malformed } from "./wire.ts";
 
 /** Validates the decoded value of the field named `field`. @throws {MalformedBytesError} */
@@ -30,8 +31,8 @@ export type Fields<T, Wire> = {
 
 /** A generated message class. */
 export interface MessageClass<Wire> {
-  encode(wire: never): { finish(): Uint8Array };
-  decode(encoded: Uint8Array): Wire;
+  encode(wire: never, writer?: MessageWriter): MessageWriter;
+  decode(encoded: Uint8Array | MessageReader): Wire;
 }
 
 /** Encoder and decoder of a message. It is also the table entry for a field of this type; an absent message decodes as an empty one. */

@@ -2,27 +2,16 @@
  * The boundary between generated protobuf code and the model. Every decoded number, string and byte array is validated here once, and
  * anything malformed throws MalformedBytesError.
  *
- * The generated decoders return Long for uint64 despite their typings, and bytes as views into the frame.
+ * The generated decoders return bytes as views into the frame, and numbers that may be unsafe.
  */
 import { MalformedBytesError } from "../../errors/index.ts";
 import { ID_BYTES, NAME_BYTES_MAX } from "../base/limits.ts";
 import { nameProblem } from "../base/names.ts";
 
-interface LongLike {
-  readonly low: number;
-  readonly high: number;
-  readonly unsigned: boolean;
-}
-
 /** Returns a decoded uint64 as a safe integer. @throws {MalformedBytesError} above 2^53 - 1. */
 export function uint64(value: unknown, field: string): number {
   if (value === undefined || value === null) return 0;
-  if (typeof value === "number") {
-    if (Number.isSafeInteger(value) && value >= 0) return value;
-  } else if (isLongLike(value)) {
-    const high = value.high >>> 0;
-    if (high < 0x200000) return high * 0x100000000 + (value.low >>> 0);
-  }
+  if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
   throw new MalformedBytesError({
     field,
     expected: "an integer of 0 to 2^53 - 1",
@@ -52,14 +41,10 @@ export function text(value: unknown, field: string): string {
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/** Returns decoded bytes as a view into the frame, empty if absent. Never a Buffer, whose slice() returns a view instead of a copy. */
+/** Returns decoded bytes as a view into the frame, empty if absent. */
 export function bytes(value: unknown, field: string): Uint8Array {
   if (value === undefined || value === null) return NO_BYTES;
-  if (value instanceof Uint8Array) {
-    if (value.length === 0) return NO_BYTES;
-    if (!Buffer.isBuffer(value)) return value;
-    return new Uint8Array(value.buffer, value.byteOffset, value.length);
-  }
+  if (value instanceof Uint8Array) return value.length === 0 ? NO_BYTES : value;
   throw new MalformedBytesError({ field, expected: "bytes", found: typeof value });
 }
 
@@ -114,19 +99,13 @@ export function decodeWith<T>(field: string, decode: () => T): T {
   try {
     return decode();
   } catch (cause) {
-    if (cause instanceof MalformedBytesError) throw cause;
-    const found = cause instanceof Error ? cause.message : String(cause);
-    throw new MalformedBytesError({ field, expected: "well-formed protobuf", found }, { cause });
+    return undecodable(field, cause);
   }
 }
 
-function isLongLike(value: unknown): value is LongLike {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "low" in value &&
-    "high" in value &&
-    typeof value.low === "number" &&
-    typeof value.high === "number"
-  );
+/** Reports the error of a generated decoder. @throws {MalformedBytesError} always. */
+export function undecodable(field: string, cause: unknown): never {
+  if (cause instanceof MalformedBytesError) throw cause;
+  const found = cause instanceof Error ? cause.message : String(cause);
+  throw new MalformedBytesError({ field, expected: "well-formed protobuf", found }, { cause });
 }

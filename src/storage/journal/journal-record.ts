@@ -16,7 +16,7 @@
 import { crc32 } from "node:zlib";
 import { MalformedBytesError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import { decodeWith, uint32, uint64 } from "../../model/wire/wire.ts";
+import { choice, decodeWith, uint32, uint64 } from "../../model/wire/wire.ts";
 import { ENTRY_TYPES, type Entry, type HardState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import { ENCRYPTED_MASK } from "../base/checksum.ts";
@@ -109,10 +109,6 @@ const MAGIC = 0x4c4a5752;
 const FRAME_BYTES = 16;
 /** Frames start at multiples of this, in bytes. */
 export const ALIGNMENT = 8;
-
-const TYPE_NUMBERS: ReadonlyMap<string, number> = new Map(
-  ENTRY_TYPES.map((type, number) => [type, number]),
-);
 
 /**
  * A frame of `bytes` bytes that is not written yet. Nothing is copied before
@@ -284,13 +280,17 @@ function partRecord(
   const { group, hardState, notifiedIndex, origin, entries } = part;
   return {
     group,
-    ...hardState,
+    term: hardState.term,
+    vote: hardState.vote,
+    commit: hardState.commit,
     toldIndex: notifiedIndex,
-    ...originFields(origin),
+    hasOrigin: origin !== null,
+    originIndex: origin?.index ?? 0,
+    originTerm: origin?.term ?? 0,
     firstIndex: entries[0]?.index ?? 0,
     entries: entries.map((entry) => {
-      const type = TYPE_NUMBERS.get(entry.type);
-      invariant(type !== undefined, `entry ${entry.index} has the unknown type ${entry.type}`);
+      const type = ENTRY_TYPES.indexOf(entry.type);
+      if (type < 0) invariant(false, `entry ${entry.index} has the unknown type ${entry.type}`);
       const checksum = (entryChecksum(group, entry) ^ mask) >>> 0;
       checksums.push(checksum);
       return { term: entry.term, type, length: entry.data.length, checksum };
@@ -300,12 +300,7 @@ function partRecord(
 
 function logStateRecord(logState: GroupLogState): raftwork.IJournalGroupRecord {
   const { group, hardState, notifiedIndex, last } = logState;
-  return { group, ...hardState, toldIndex: notifiedIndex, ...originFields(last) };
-}
-
-function originFields(origin: LogPosition | null): raftwork.IJournalGroupRecord {
-  if (origin === null) return {};
-  return { hasOrigin: true, originIndex: origin.index, originTerm: origin.term };
+  return partRecord({ group, hardState, notifiedIndex, origin: last, entries: [] }, [], 0);
 }
 
 function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBase | null {
@@ -347,15 +342,7 @@ function foundPart(
           }
         : null,
     entries: (record.entries ?? []).map((entry, offset): FoundEntry => {
-      const number = uint32(entry.type, "journal.entry.type");
-      const type = ENTRY_TYPES[number];
-      if (type === undefined) {
-        throw new MalformedBytesError({
-          field: "journal.entry.type",
-          expected: "a known type",
-          found: `${number}`,
-        });
-      }
+      const type = choice(ENTRY_TYPES, entry.type, "journal.entry.type");
       const length = uint32(entry.length, "journal.entry.length");
       const { file, at } = cursor;
       const checksum = uint32(entry.checksum, "journal.entry.checksum");

@@ -84,10 +84,8 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
       "a vote is lost with the file that it was written to",
       {
         file: RECORD,
-        original:
-          "return { group, ...hardState, toldIndex: notifiedIndex, ...originFields(last) };",
-        replacement:
-          "return { group, ...hardState, vote: 0, toldIndex: notifiedIndex, ...originFields(last) };",
+        original: "{ group, hardState, notifiedIndex, origin: last,",
+        replacement: "{ group, hardState: { ...hardState, vote: 0 }, notifiedIndex, origin: last,",
       },
       {
         file: LOADER,
