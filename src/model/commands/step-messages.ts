@@ -1,4 +1,7 @@
-/** Messages between a leader and the workers that run steps for it, and their encodings. */
+/**
+ * Messages between a leader and the workers that run steps for it, and their encodings. Code that runs for each step avoids spreads that add
+ * fields, which are several times as slow as `Object.assign`.
+ */
 import { raftwork } from "../../gen/raftwork.js";
 import {
   bytes,
@@ -119,10 +122,7 @@ export const LEASE_MS_MAX = 120;
 
 /** Encodes assignments. */
 export function encodeStepAssignments(assignments: StepAssignments): Uint8Array {
-  const steps = assignments.steps.map(({ isPlaced, ...step }) => ({
-    ...step,
-    isPlaced: isPlaced || null,
-  }));
+  const steps = assignments.steps.map((step) => ({ ...step, isPlaced: step.isPlaced || null }));
   const contactLeftMs = Math.floor(assignments.contactLeftMs);
   return raftwork.StepAssignments.encode({ ...assignments, contactLeftMs, steps }).finish();
 }
@@ -138,13 +138,15 @@ export function decodeStepAssignments(encoded: Uint8Array): StepAssignments {
     appliedIndex: uint64(wire.appliedIndex, "StepAssignments.appliedIndex"),
     quote: bytes(wire.quote, "StepAssignments.quote").slice(),
     contactLeftMs: uint32(wire.contactLeftMs, "StepAssignments.contactLeftMs"),
-    steps: (wire.steps ?? []).map((step) => ({
-      ...attemptFromWire(step, "StepAssignment"),
-      offer: uint64(step.offer, "StepAssignment.offer"),
-      elapsedMs: uint64(step.elapsedMs, "StepAssignment.elapsedMs"),
-      lastHeartbeat: someBytes(step.lastHeartbeat, "StepAssignment.lastHeartbeat")?.slice() ?? null,
-      isPlaced: flag(step.isPlaced, "StepAssignment.isPlaced"),
-    })),
+    steps: (wire.steps ?? []).map((step) =>
+      Object.assign(attemptFromWire(step, "StepAssignment"), {
+        offer: uint64(step.offer, "StepAssignment.offer"),
+        elapsedMs: uint64(step.elapsedMs, "StepAssignment.elapsedMs"),
+        lastHeartbeat:
+          someBytes(step.lastHeartbeat, "StepAssignment.lastHeartbeat")?.slice() ?? null,
+        isPlaced: flag(step.isPlaced, "StepAssignment.isPlaced"),
+      }),
+    ),
   };
 }
 
@@ -173,7 +175,7 @@ export function decodeAssignmentsAnswer(encoded: Uint8Array): AssignmentsAnswer 
 
 /** Encodes reports. */
 export function encodeStepReports({ reports, ...rest }: StepReports): Uint8Array {
-  const wire = reports.map(({ what, ...report }) => ({ ...report, ...endToWire(what) }));
+  const wire = reports.map((report) => Object.assign(endToWire(report.what), report));
   return raftwork.StepReports.encode({ ...rest, reports: wire }).finish();
 }
 
@@ -183,13 +185,14 @@ export function decodeStepReports(encoded: Uint8Array): StepReports {
   return {
     group: uint32(wire.group, "StepReports.group"),
     replicaId: uint64(wire.replicaId, "StepReports.replicaId"),
-    reports: (wire.reports ?? []).map((report) => ({
-      ...attemptFromWire(report, "StepReport"),
-      what: endFromWire(report),
-      tookMs: uint64(report.tookMs, "StepReport.tookMs"),
-      term: uint64(report.term, "StepReport.term"),
-      offer: uint64(report.offer, "StepReport.offer"),
-    })),
+    reports: (wire.reports ?? []).map((report) =>
+      Object.assign(attemptFromWire(report, "StepReport"), {
+        what: endFromWire(report),
+        tookMs: uint64(report.tookMs, "StepReport.tookMs"),
+        term: uint64(report.term, "StepReport.term"),
+        offer: uint64(report.offer, "StepReport.offer"),
+      }),
+    ),
   };
 }
 

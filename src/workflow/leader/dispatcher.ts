@@ -311,6 +311,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   recordOf({ slot, operation }: Task): OperationRecord | undefined {
+    if (slot.run.pending(operation.key) === undefined) return undefined;
     const key = operationStateKey(slot.run, operation.key);
     return readValue(this.#state, key, decodeOperationRecord);
   }

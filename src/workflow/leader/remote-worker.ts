@@ -22,6 +22,7 @@ import {
 } from "../../model/commands/step-messages.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { hexOfId } from "../../util/slab.ts";
 import {
   AttemptClock,
   type ClockBound,
@@ -31,18 +32,6 @@ import {
 import type { Operation, StepWork } from "../execution/operation.ts";
 import type { StepLink } from "./step-link.ts";
 import type { StepWorker } from "./workers.ts";
-
-/** An attempt assigned to another node. */
-interface Assignment {
-  readonly assignment: () => StepAssignment;
-  /** True if the worker has or may have received it. */
-  isMaybeThere: boolean;
-  /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
-  mayStartUntil: number;
-  /** Called when the worker is lost or was never reached. */
-  readonly lost: () => void;
-  readonly reported: (report: StepReport) => void;
-}
 
 export interface RemoteWorkerOptions {
   readonly nodeId: string;
@@ -93,8 +82,8 @@ export class RemoteWorker implements StepWorker {
   count = 0;
   readonly #options: RemoteWorkerOptions;
   /** Assigned attempts, by {@link attemptId}. */
-  readonly attempts: Map<string, Assignment> = new Map();
-  #waiting: Assignment[] = [];
+  readonly attempts: Map<string, RemoteAttempt> = new Map();
+  #waiting: RemoteAttempt[] = [];
   #lastAnswer: AssignmentsAnswer | null = null;
   readonly window: AssignmentWindow = new AssignmentWindow();
   /** The recent lease token with the shortest round trip. */
@@ -168,7 +157,7 @@ export class RemoteWorker implements StepWorker {
   }
 
   /** Assigns an attempt to the worker. */
-  assign(attempt: Assignment): void {
+  assign(attempt: RemoteAttempt): void {
     this.#waiting.push(attempt);
     this.sendAssignments();
   }
@@ -231,14 +220,13 @@ export class RemoteWorker implements StepWorker {
       this.#state = answer.type === "tooOld" ? "tooOld" : "away";
     }
     // Resend the attempts that are still pending.
-    const open = new Set(this.attempts.values());
-    this.#waiting = [...attempts, ...this.#waiting].filter((attempt) => open.has(attempt));
+    this.#waiting = this.#pending([...attempts, ...this.#waiting]);
     if (this.#state !== "open") this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
     this.#options.onNews();
     return false;
   }
 
-  #encode(attempts: readonly Assignment[], leaseLeftMs: number): Uint8Array {
+  #encode(attempts: readonly RemoteAttempt[], leaseLeftMs: number): Uint8Array {
     const { group, term, leaderId, replicaId, appliedIndex } = this.#options;
     return encodeStepAssignments({
       group,
@@ -248,7 +236,7 @@ export class RemoteWorker implements StepWorker {
       appliedIndex: appliedIndex(),
       quote: this.#leaseToken.bytes,
       contactLeftMs: Math.max(0, leaseLeftMs),
-      steps: attempts.map(({ assignment }) => assignment()),
+      steps: attempts.map((attempt) => attempt.assignment()),
     });
   }
 
@@ -277,13 +265,11 @@ export class RemoteWorker implements StepWorker {
   }
 
   /** Takes the attempts that fit into one request; a large step goes alone. */
-  #take(): Assignment[] {
-    const open = new Set(this.attempts.values());
-    // The others were abandoned while they waited.
-    const waiting = this.#waiting.filter((attempt) => open.has(attempt));
+  #take(): RemoteAttempt[] {
+    const waiting = this.#pending(this.#waiting);
     let bytes = 0;
     const end = waiting.findIndex((attempt, at) => {
-      bytes += STEP_BYTES + (attempt.assignment().lastHeartbeat?.length ?? 0);
+      bytes += STEP_BYTES + (attempt.lastHeartbeat?.length ?? 0);
       return at > 0 && bytes > MESSAGE_BYTES;
     });
     const taken = end < 0 ? waiting : waiting.slice(0, end);
@@ -291,11 +277,15 @@ export class RemoteWorker implements StepWorker {
     return taken;
   }
 
-  #loseAttempts(isLost: (attempt: Assignment) => boolean = () => true): void {
+  /** Leaves out the attempts that were lost or abandoned while they waited. */
+  #pending(attempts: readonly RemoteAttempt[]): RemoteAttempt[] {
+    return attempts.filter((attempt) => this.attempts.get(attempt.id) === attempt);
+  }
+
+  #loseAttempts(isLost: (attempt: RemoteAttempt) => boolean = () => true): void {
     const lost = [...this.attempts].filter(([, attempt]) => isLost(attempt));
     for (const [key] of lost) this.attempts.delete(key);
-    const gone = new Set(lost.map(([, attempt]) => attempt));
-    this.#waiting = this.#waiting.filter((attempt) => !gone.has(attempt));
+    this.#waiting = this.#pending(this.#waiting);
     for (const [, attempt] of lost) attempt.lost();
   }
 
@@ -390,11 +380,16 @@ const GRACE_MS = 2000;
  *
  * Invariant: the attempt ends once; later reports have no effect.
  */
-export class RemoteAttempt implements Assignment {
+export class RemoteAttempt {
   readonly number: number;
   readonly isStartRecorded: boolean;
   readonly isWorkerRecorded: boolean;
+  /** Its {@link attemptId}. */
+  readonly id: string;
+  readonly lastHeartbeat: Uint8Array | null;
+  /** True if the worker has or may have received it. */
   isMaybeThere: boolean;
+  /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
   mayStartUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;
   readonly #clock: AttemptClock | null;
@@ -406,13 +401,15 @@ export class RemoteAttempt implements Assignment {
 
   constructor(options: RemoteAttemptOptions) {
     this.#options = options;
+    this.id = attemptId({ runId: options.runId, key: options.operation.key });
+    this.lastHeartbeat = options.lastHeartbeat;
     this.number = options.number;
     this.isStartRecorded = options.isStartRecorded;
     this.isWorkerRecorded = options.isWorkerRecorded;
     this.isMaybeThere = options.isWorkerRecorded;
     this.#clock = this.#createClock();
     this.#offer = options.worker.nextOffer();
-    options.worker.attempts.set(this.#id, this);
+    options.worker.attempts.set(this.id, this);
     options.worker.assign(this);
   }
 
@@ -422,24 +419,25 @@ export class RemoteAttempt implements Assignment {
   }
 
   /** Returns the assignment to send to the worker. */
-  readonly assignment = (): StepAssignment => {
+  assignment(): StepAssignment {
     const { workflowId, runId, operation, lastHeartbeat } = this.#options;
-    const elapsedMs = Math.floor(this.#options.elapsedMs());
-    const name = { workflowId, runId, key: operation.key, attempt: this.number };
     return {
-      ...name,
+      workflowId,
+      runId,
+      key: operation.key,
+      attempt: this.number,
       offer: this.#offer,
-      elapsedMs,
+      elapsedMs: Math.floor(this.#options.elapsedMs()),
       lastHeartbeat,
       isPlaced: this.isWorkerRecorded,
     };
-  };
+  }
 
   /**
    * Called when the worker is gone or was never reached. Waits until the attempt can no longer start there, because only the connection
    * may have failed.
    */
-  readonly lost = (): void => {
+  lost(): void {
     if (!this.isMaybeThere) {
       this.#end({ type: "notBegun", why: "unable" }, 0);
       return;
@@ -452,7 +450,7 @@ export class RemoteAttempt implements Assignment {
         this.#end({ type: "lost" }, 0);
       }, leftMs + 1);
     }
-  };
+  }
 
   /** Handles the worker's report on this step. Ignores reports on earlier attempts or offers. */
   reported({ attempt, offer, what, tookMs }: StepReport): void {
@@ -471,11 +469,6 @@ export class RemoteAttempt implements Assignment {
   /** Discards the attempt's result. The worker learns the reason from its own log. */
   abandon(): void {
     this.#cleanUp();
-  }
-
-  get #id(): string {
-    const { runId, operation } = this.#options;
-    return attemptId({ runId, key: operation.key });
   }
 
   #createClock(): AttemptClock | null {
@@ -521,11 +514,11 @@ export class RemoteAttempt implements Assignment {
     const { worker, scheduler } = this.#options;
     if (this.#lostTimer !== null) scheduler.clearTimeout(this.#lostTimer);
     this.#lostTimer = null;
-    if (worker.attempts.get(this.#id) === this) worker.attempts.delete(this.#id);
+    if (worker.attempts.get(this.id) === this) worker.attempts.delete(this.id);
   }
 }
 
 /** Returns the key of a step's attempt. A step has one attempt in flight at a time. */
 export function attemptId({ runId, key }: Pick<AttemptName, "runId" | "key">): string {
-  return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1") + key;
+  return hexOfId(runId) + key;
 }

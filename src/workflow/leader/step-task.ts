@@ -686,12 +686,18 @@ interface NewAttempt {
 /** Assigns an attempt to a worker. */
 function remoteAttempt(
   task: AttemptTask,
-  { owner, ...attempt }: NewAttempt,
+  { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs }: NewAttempt,
   worker: RemoteWorker,
 ): RemoteAttempt {
+  // No spread, because this runs for every step that is sent away.
   return new RemoteAttempt({
-    ...refOf(task.slot),
-    ...attempt,
+    workflowId: task.slot.run.workflowId,
+    runId: task.slot.runId,
+    work,
+    number,
+    isStartRecorded,
+    isWorkerRecorded,
+    elapsedMs,
     worker,
     operation: task.operation,
     lastHeartbeat: task.heartbeatBefore(),

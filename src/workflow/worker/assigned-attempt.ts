@@ -148,7 +148,7 @@ export class AssignedAttempt implements AttemptOwner {
     this.#clearStartTimer();
     this.#operation = operation;
     const current = new StepAttempt({
-      ...dependencies,
+      scheduler,
       node: dependencies,
       run: slot.run,
       key,
@@ -183,14 +183,14 @@ export class AssignedAttempt implements AttemptOwner {
     if (!this.hasEnded && !this.hasStarted) this.#finish({ type: "notBegun", why });
   }
 
-  /** Aborts an obsolete attempt. No report is sent, because the leader already knows. */
-  abortObsolete(reason: Error): void {
+  /** Aborts an obsolete attempt. No report is sent, because the leader already knows. Most have ended, and need no `reason`. */
+  abortObsolete(reason: () => Error): void {
     this.obsoleteSince = Math.min(this.obsoleteSince, this.#options.dependencies.scheduler.now());
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
     this.#close(RELEASED);
-    attempt?.abandon(reason);
+    attempt?.abandon(reason());
   }
 
   /** Fires the abort signal of a running attempt. Its result is still reported. */

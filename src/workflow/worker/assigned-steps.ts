@@ -20,6 +20,7 @@ import {
 } from "../../model/commands/step-messages.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { hexOfId } from "../../util/slab.ts";
 import type { TurnWork } from "../execution/executor-owner.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import type { StepLink } from "../leader/step-link.ts";
@@ -65,12 +66,6 @@ const LEADERLESS_MS = 1500;
 const FINAL_REPORT_MS = 500;
 const UNKNOWN: ReportedEnd = { type: "gone", why: "unknown" };
 const NOT_AWAITED = { what: "The operation", reason: "" };
-
-/** The content of a report on an attempt. */
-interface ReportContent {
-  readonly what: ReportedEnd;
-  readonly tookMs: number;
-}
 
 /** The attempts that this node runs as a worker for one group. */
 export class AssignedSteps {
@@ -153,7 +148,7 @@ export class AssignedSteps {
     for (const attempt of this.#attempts) {
       if (attempt.leader.term >= term || attempt.hasStarted) continue;
       this.#attempts.forget(attempt);
-      attempt.abortObsolete(this.#deposed());
+      attempt.abortObsolete(this.#deposed);
     }
   }
 
@@ -168,7 +163,7 @@ export class AssignedSteps {
     }
     for (const { key, scope } of released) {
       const attempt = this.#attempts.get(slot.runId, key);
-      attempt?.abortObsolete(scope.cancelledBy ?? new CancelledError(NOT_AWAITED));
+      attempt?.abortObsolete(() => scope.cancelledBy ?? new CancelledError(NOT_AWAITED));
     }
   }
 
@@ -177,7 +172,7 @@ export class AssignedSteps {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
     if (known !== undefined && known.assignment.attempt < attempt)
-      known.abortObsolete(this.#deposed());
+      known.abortObsolete(this.#deposed);
   }
 
   /** Called when an attempt's result is applied. If it still runs here, its leader has given up on it, so it is aborted. */
@@ -185,7 +180,7 @@ export class AssignedSteps {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
     if (known !== undefined && known.assignment.attempt <= attempt)
-      known.abortObsolete(this.#deposed());
+      known.abortObsolete(this.#deposed);
   }
 
   /** Aborts the attempts of an ended run. */
@@ -193,7 +188,7 @@ export class AssignedSteps {
     if (this.#attempts.size === 0) return;
     for (const attempt of this.#attempts.ofRun(run.runId)) {
       // A cancellation and the end may be applied together, before the function has seen the first.
-      attempt.abortObsolete(
+      attempt.abortObsolete(() =>
         status === "cancelled"
           ? new CancelledError(NOT_AWAITED)
           : new RunClosedError({ workflowId: run.workflowId, status }),
@@ -212,7 +207,7 @@ export class AssignedSteps {
    */
   loaded(): void {
     for (const attempt of this.#attempts) {
-      if (!this.#isAwaited(attempt)) attempt.abortObsolete(this.#deposed());
+      if (!this.#isAwaited(attempt)) attempt.abortObsolete(this.#deposed);
     }
   }
 
@@ -269,15 +264,13 @@ export class AssignedSteps {
     assignment: StepAssignment,
     { leader, untilMs }: { readonly leader: AskingLeader; readonly untilMs: number },
   ): AssignedAttempt {
-    this.#attempts.get(assignment.runId, assignment.key)?.abortObsolete(this.#deposed());
+    this.#attempts.get(assignment.runId, assignment.key)?.abortObsolete(this.#deposed);
     const attempt = new AssignedAttempt({
       dependencies: this.#options,
       assignment,
       leader,
       untilMs,
-      report: (listeners, what, tookMs) => {
-        this.#reportAttempt(listeners, { what, tookMs });
-      },
+      report: this.#reportAttempt,
       ended: () => {
         this.count -= 1;
         this.#checkDrained();
@@ -296,7 +289,7 @@ export class AssignedSteps {
     if (known?.isNewerThan(step, from.term) === true) return;
     if (step.isPlaced) {
       if (known?.assignment.attempt === step.attempt) known.continueFor(from, step);
-      else this.#report(from, step, { what: UNKNOWN, tookMs: 0 });
+      else this.#report(from, step, { what: UNKNOWN, tookMs: 0, onAcknowledged: () => {} });
       return;
     }
     if (known?.isOf(step, from.term) === true) {
@@ -352,15 +345,15 @@ export class AssignedSteps {
     }
   }
 
-  #reportAttempt(attempt: AssignedAttempt, content: ReportContent): void {
+  readonly #reportAttempt = (attempt: AssignedAttempt, what: ReportedEnd, tookMs: number): void => {
     const onAcknowledged = (): void => {
-      if (content.what.type === "notBegun") attempt.obsoleteSince = this.#options.scheduler.now();
+      if (what.type === "notBegun") attempt.obsoleteSince = this.#options.scheduler.now();
     };
     // Its leader is deposed. If the log records this worker, the next leader requests the result.
     if (attempt.leader.term < this.#term) onAcknowledged();
-    else if (this.#isTooNew(content.what)) this.#withheld.add(attempt);
-    else this.#report(attempt.leader, attempt.assignment, { ...content, onAcknowledged });
-  }
+    else if (this.#isTooNew(what)) this.#withheld.add(attempt);
+    else this.#report(attempt.leader, attempt.assignment, { what, tookMs, onAcknowledged });
+  };
 
   /** An older leader would fail the step, or write a value that older members cannot read. */
   #isTooNew(what: ReportedEnd): boolean {
@@ -373,9 +366,10 @@ export class AssignedSteps {
     { leaderId, replicaId, term }: AskingLeader,
     { workflowId, runId, key, attempt, offer }: StepAssignment,
     {
-      onAcknowledged = () => {},
-      ...content
-    }: ReportContent & { readonly onAcknowledged?: () => void },
+      what,
+      tookMs,
+      onAcknowledged,
+    }: Pick<StepReport, "what" | "tookMs"> & Omit<PendingReport, "report">,
   ): void {
     if (this.#stopped === "over") return;
     const { group, link, scheduler } = this.#options;
@@ -383,8 +377,8 @@ export class AssignedSteps {
       this.#reporter?.end();
       this.#reporter = new StepReporter({ group, link, scheduler, leaderId, replicaId });
     }
-    const name = { workflowId, runId, key, attempt, term, offer };
-    this.#reporter.send({ ...name, ...content }, onAcknowledged);
+    const report = { workflowId, runId, key, attempt, term, offer, what, tookMs };
+    this.#reporter.send(report, onAcknowledged);
   }
 
   /**
@@ -406,9 +400,8 @@ export class AssignedSteps {
     for (const attempt of this.#attempts) attempt.release(reason);
   }
 
-  #deposed(): NotLeaderError {
-    return new NotLeaderError({ group: this.#options.group, term: this.#term });
-  }
+  readonly #deposed = (): NotLeaderError =>
+    new NotLeaderError({ group: this.#options.group, term: this.#term });
 
   /** Periodically reports long-running attempts, and removes those that are over once no assignment in flight can start them. */
   #scheduleCheck(): void {
@@ -444,18 +437,18 @@ class AttemptTable implements Iterable<AssignedAttempt> {
   }
 
   get(runId: Uint8Array, key: string): AssignedAttempt | undefined {
-    return this.#runs.get(nameOf(runId))?.get(key);
+    return this.#runs.get(hexOfId(runId))?.get(key);
   }
 
   /** Returns the attempts of one run. */
   ofRun(runId: Uint8Array): Iterable<AssignedAttempt> {
-    return [...(this.#runs.get(nameOf(runId))?.values() ?? [])];
+    return [...(this.#runs.get(hexOfId(runId))?.values() ?? [])];
   }
 
   /** Adds an attempt, replacing the step's previous one. */
   add(attempt: AssignedAttempt): void {
     const { runId, key } = attempt.assignment;
-    const name = nameOf(runId);
+    const name = hexOfId(runId);
     const steps = this.#runs.get(name) ?? new Map<string, AssignedAttempt>();
     if (steps.size === 0) this.#runs.set(name, steps);
     if (!steps.has(key)) this.#size += 1;
@@ -465,7 +458,7 @@ class AttemptTable implements Iterable<AssignedAttempt> {
   /** Removes an attempt, unless another has replaced it. */
   forget(attempt: AssignedAttempt): void {
     const { runId, key } = attempt.assignment;
-    const name = nameOf(runId);
+    const name = hexOfId(runId);
     const steps = this.#runs.get(name);
     if (steps?.get(key) !== attempt) return;
     steps.delete(key);
@@ -477,10 +470,6 @@ class AttemptTable implements Iterable<AssignedAttempt> {
   *[Symbol.iterator](): Iterator<AssignedAttempt> {
     for (const steps of [...this.#runs].map(([, attempts]) => [...attempts.values()])) yield* steps;
   }
-}
-
-function nameOf(runId: Uint8Array): string {
-  return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1");
 }
 
 /** Size of an encoded time. */

@@ -249,8 +249,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: ends forgotten when heard", "the leader that has heard of one dies with it", {
       file: "src/workflow/worker/assigned-steps.ts",
-      original: `if (content.what.type === "notBegun") attempt.obsoleteSince`,
-      replacement: `if (content.what.type !== "lasts") attempt.obsoleteSince`,
+      original: `if (what.type === "notBegun") attempt.obsoleteSince`,
+      replacement: `if (what.type !== "lasts") attempt.obsoleteSince`,
       scenario: "a step whose end was heard and not committed does not run again",
     }),
     simulator: "host",
