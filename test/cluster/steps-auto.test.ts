@@ -72,6 +72,22 @@ test("a leader that the engine keeps busy keeps its steps", async () => {
   expect(await onLeader()).toBe(60);
 });
 
+test("the engine's work on a batch does not count for a step that starts after its commit", async () => {
+  const { steps, cluster, compute } = await open();
+  const after = defineWorkflow({ name: "after", version: 1 }, async (ctx) => {
+    await ctx.step("wait", () => pause(1), AUTO);
+    const many = Array.from({ length: 200 }, () => ctx.step("many", () => 0, { runOn: "leader" }));
+    await Promise.all(many);
+    // 20 ms for the turns of 200 commands fall into this attempt, in which nothing is committed.
+    await ctx.step("wait", (step) => pause(1).then(() => compute(step, 20)), AUTO);
+    const wait = ({ nodeId }: StepContext) => pause(20).then(() => nodeId);
+    return Promise.all(Array.from({ length: 20 }, () => ctx.step("wait", wait, AUTO)));
+  });
+  for (const id of NODES) cluster.node(id).registerWorkflow(after);
+  const nodeIds = await cluster.wait(cluster.node(steps.leader).runWorkflow(after));
+  expect(new Set(nodeIds)).toEqual(new Set([steps.leader]));
+});
+
 test("a step that computes is told from the many that wait beside it", async () => {
   const { steps, cluster, compute } = await open();
   const mixed = defineWorkflow({ name: "mixed", version: 1, stepDefaults: AUTO }, async (ctx) => {

@@ -11,6 +11,8 @@ import type { Scheduler } from "../../util/scheduler.ts";
 /** Allowance for the engine: per committed command, in ms, and as a part of the elapsed time. */
 const COMMAND_MS = 0.5;
 const BACKGROUND_RATIO = 0.02;
+/** Unused allowance fades over this time, in ms. It must last a while, because the turns of a batch follow its commit. */
+const CREDIT_MS = 50;
 /** A step computes if its attempts are charged more than this on average, in ms. */
 const COMPUTES_MS = 0.5;
 /** The part of its time that the leader offers to steps that compute. It keeps their averages current. */
@@ -40,10 +42,14 @@ export class BusyTimes {
   readonly #inFlight = new Map<MeasuredStep, Charge>();
   /** The attempt whose function is being called. */
   #calling: Charge | null = null;
-  /** The share of an attempt that has always been in flight. Only differences are meaningful, as for the next two. */
+  /** The share of an attempt that has always been in flight. Only differences are meaningful. */
   #sharedMs = 0;
+  /** Unused allowance. */
+  #creditMs = 0;
+  /** Readings at the latest charge. */
   #busyMs = 0;
-  #allowanceMs = 0;
+  #chargedAt = 0;
+  #committedCount = 0;
   /** Monotonic time before which the leader takes no further step that computes. */
   #bookedUntil = -Infinity;
 
@@ -79,7 +85,7 @@ export class BusyTimes {
     this.#charge();
     this.#inFlight.delete(step);
     if (isAbandoned) return;
-    const ms = charge.callMs + Math.max(0, this.#sharedMs - charge.sharedBeforeMs);
+    const ms = charge.callMs + this.#sharedMs - charge.sharedBeforeMs;
     if (this.#averagesMs.size >= STEPS_MAX) this.#averagesMs.clear();
     const averageMs = this.#averagesMs.get(step.name) ?? ms;
     this.#averagesMs.set(
@@ -91,12 +97,19 @@ export class BusyTimes {
   /** Charges the busy time since the previous call. */
   #charge(): void {
     const busyMs = this.#scheduler.busyMs?.() ?? 0;
-    const allowanceMs =
-      COMMAND_MS * this.#proposals.committedCount + BACKGROUND_RATIO * this.#scheduler.now();
-    const excessMs = busyMs - this.#busyMs - (allowanceMs - this.#allowanceMs);
-    if (this.#calling !== null) this.#calling.callMs += busyMs - this.#busyMs;
-    else if (this.#inFlight.size > 0) this.#sharedMs += excessMs / this.#inFlight.size;
+    const now = this.#scheduler.now();
+    const { committedCount } = this.#proposals;
+    const spentMs = busyMs - this.#busyMs;
+    const elapsedMs = now - this.#chargedAt;
+    this.#creditMs +=
+      COMMAND_MS * (committedCount - this.#committedCount) + BACKGROUND_RATIO * elapsedMs;
+    if (this.#calling === null) this.#creditMs -= spentMs;
+    else this.#calling.callMs += spentMs;
+    if (this.#creditMs < 0 && this.#inFlight.size > 0)
+      this.#sharedMs -= this.#creditMs / this.#inFlight.size;
+    this.#creditMs = (Math.max(0, this.#creditMs) * CREDIT_MS) / (CREDIT_MS + elapsedMs);
     this.#busyMs = busyMs;
-    this.#allowanceMs = allowanceMs;
+    this.#chargedAt = now;
+    this.#committedCount = committedCount;
   }
 }
