@@ -11,6 +11,7 @@ import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { runHistory } from "./history.ts";
+import { measureLargeValues } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
 import { measureLoading } from "./loading.ts";
@@ -18,6 +19,7 @@ import { withNode } from "./node.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
+import { measureSchedules } from "./schedules.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
 
@@ -37,6 +39,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --deleting 10000                            deleting that many runs
   --queued 100000                             that many runs in a queue
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
+  --schedules 1000                            creating and listing that many schedules
+  --large-values 8                            steps that return that many MB, on three nodes
   --opening 10000                             opening a node with that many runs
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
@@ -70,6 +74,8 @@ const { values, positionals } = parseArgs({
     queued: { type: "string" },
     deleting: { type: "string" },
     backlog: { type: "string" },
+    schedules: { type: "string" },
+    "large-values": { type: "string" },
     opening: { type: "string" },
     loading: { type: "string" },
     page: { type: "string" },
@@ -149,6 +155,8 @@ const SIZED = [
     min: 10_000,
     measure: (runs: number) => measureBacklog(runs, Number(oneOf("nodes", ["1", "3"]))),
   },
+  { option: "schedules", min: 1, measure: measureSchedules },
+  { option: "large-values", min: 1, measure: measureLargeValues },
   { option: "opening", min: 1, measure: measureOpening },
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },

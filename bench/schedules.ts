@@ -1,0 +1,51 @@
+/** `--schedules N`: processor time to create one of N schedules, and the time to list a hundred. */
+import { type Figure, percentile, Samples } from "./figures.ts";
+import { withNode } from "./node.ts";
+
+const TIMINGS = {
+  interval: { every: "1d" },
+  cron: { cron: "0 3 * * *" },
+  cron_in_zone: { cron: "0 3 * * 1-5", timeZone: "Europe/Berlin" },
+} as const;
+const WARM_UP_SCHEDULES = 100;
+const LISTINGS = 3;
+/** Polling would count as processor time. */
+const OPTIONS = { busyPoll: false, logLevel: "error" } as const;
+
+/** Runs the benchmark and returns its figures. */
+export async function measureSchedules(count: number): Promise<Figure[]> {
+  await measureTiming("cron_in_zone", WARM_UP_SCHEDULES);
+  const figures: Figure[] = [];
+  for (const name of ["interval", "cron", "cron_in_zone"] as const) {
+    figures.push(...(await measureTiming(name, count)));
+  }
+  return figures;
+}
+
+function measureTiming(name: keyof typeof TIMINGS, count: number): Promise<Figure[]> {
+  return withNode(async ({ runtime, programs }) => {
+    const before = process.cpuUsage();
+    for (let at = 0; at < count; at += 1) {
+      await runtime.schedule(programs.tenSteps, { scheduleId: `customer-${at}`, ...TIMINGS[name] });
+    }
+    const { user, system } = process.cpuUsage(before);
+    const listings = new Samples();
+    for (let listing = 0; listing < LISTINGS; listing += 1) {
+      const from = performance.now();
+      let listed = 0;
+      let cursor: string | undefined;
+      do {
+        const page = await runtime.listSchedules({ limit: 100, cursor });
+        listed += page.schedules.filter(({ nextTimes }) => nextTimes.length > 0).length;
+        cursor = page.nextCursor ?? undefined;
+      } while (cursor !== undefined);
+      listings.add(((performance.now() - from) * 100) / count);
+      if (listed !== count) throw new Error(`Expected ${count} schedules, got ${listed}`);
+    }
+    const figure = { workload: `schedules ${count}`, nodes: 1, unit: "ms" };
+    return [
+      { ...figure, metric: `${name}_create_cpu`, value: (user + system) / 1000 / count },
+      { ...figure, metric: `${name}_list_100_p50`, value: percentile(listings.all, 0.5) },
+    ];
+  }, OPTIONS);
+}
