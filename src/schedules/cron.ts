@@ -5,7 +5,7 @@
  * expression with a wildcard or a step in its time of day follows the clock: it matches nothing in a gap, and both passes of a repeated
  * hour.
  */
-import type { Cron, CronOptions } from "croner";
+import type { Cron } from "croner";
 
 /** Expressions in a time zone. */
 export interface CronTimes {
@@ -16,8 +16,13 @@ export interface CronTimes {
 /** Any date works as a starting point: weekdays and leap days repeat every 28 years. */
 const SOME_DAY = new Date(Date.UTC(2000, 0, 1));
 const DAY_MS = 24 * 3_600_000;
+/** The package finds no time after the year 9999. */
+const LAST_TIME = Date.UTC(10_000, 0, 2);
 /** By time zone; creating a format costs far more than using it. */
 const offsetFormats = new Map<string, Intl.DateTimeFormat>();
+/** By zone and expression. Each takes 80 KB. */
+const parsed = new Map<string, Cron>();
+const PARSED_MAX = 32;
 
 /** Returns up to `count` times after `after`, in ms since 1970, ascending. */
 export async function cronTimes(
@@ -26,41 +31,60 @@ export async function cronTimes(
 ): Promise<number[]> {
   const found = new Set<number>();
   for (const expression of cron) {
-    const parsed = await parse(expression, timeZone);
-    for (const time of parsed.nextRuns(count, new Date(after))) found.add(time.getTime());
-    for (const time of await gapEnds(expression, timeZone, { after, count })) found.add(time);
+    const clock = await parse(expression);
+    let time = Math.min(after, LAST_TIME);
+    let offset = steadyOffset(time, timeZone);
+    for (let left = count; left > 0; ) {
+      const shown = nextAfter(clock, time + (offset ?? offsetAt(time, timeZone)));
+      if (shown === Infinity) break;
+      const limit = offset === null ? time + DAY_MS : LAST_TIME;
+      if (offset !== null) offset = steadyOffset(shown, timeZone);
+      let next = shown - (offset ?? 0);
+      if (offset === null) {
+        // The package converts slowly, so it does that only within a day of a clock change.
+        const inZone = await parse(expression, timeZone);
+        next = Math.min(nextAfter(inZone, time), gapEnd(expression, shown, timeZone));
+        offset = steadyOffset(Math.min(next, limit), timeZone);
+      }
+      time = Math.min(next, limit);
+      if (next > limit) continue;
+      found.add(time);
+      left -= 1;
+    }
   }
   return [...found].toSorted((one, other) => one - other).slice(0, count);
 }
 
-/** The ends of the gaps into which any of the next `count` fixed times fall. The package drops such a time if its gap ends on the next day. */
-async function gapEnds(
-  expression: string,
-  timeZone: string,
-  { after, count }: { readonly after: number; readonly count: number },
-): Promise<number[]> {
-  const timeOfDay = expression.split(" ").slice(0, -3).join(" ");
-  if (timeZone === "UTC" || /[*?/]/.test(timeOfDay) || expression.startsWith("@")) return [];
-  // In UTC the expression yields what the clock would show.
-  const clock = await parse(expression, "UTC");
-  return clock.nextRuns(count, new Date(after + offsetAt(after, timeZone))).flatMap((date) => {
-    const shown = date.getTime();
-    const earlier = offsetAt(shown - DAY_MS, timeZone);
-    const later = offsetAt(shown + DAY_MS, timeZone);
-    let [before, end] = [shown - later, shown - earlier];
-    if (later <= earlier || offsetAt(before, timeZone) !== earlier) return [];
-    if (offsetAt(end, timeZone) !== later) return [];
-    while (end - before > 1) {
-      const middle = Math.floor((before + end) / 2);
-      if (offsetAt(middle, timeZone) === earlier) before = middle;
-      else end = middle;
-    }
-    return [end];
-  });
+function nextAfter(cron: Cron, time: number): number {
+  return cron.nextRun(new Date(time))?.getTime() ?? Infinity;
 }
 
-/** Offset of a zone from UTC at a time, in ms. */
-function offsetAt(time: number, timeZone: string): number {
+/** Offset of a zone around a time, in ms; null if it changes within a day. */
+function steadyOffset(time: number, timeZone: string): number | null {
+  const earlier = offsetAt(time - DAY_MS, timeZone);
+  return earlier === offsetAt(time + DAY_MS, timeZone) ? earlier : null;
+}
+
+/** The end of the gap that a fixed time falls into, or Infinity. The package misses some gaps. */
+function gapEnd(expression: string, shown: number, timeZone: string): number {
+  const timeOfDay = expression.split(" ").slice(0, -3).join(" ");
+  if (/[*?/]/.test(timeOfDay) || expression.startsWith("@")) return Infinity;
+  const earlier = offsetAt(shown - DAY_MS, timeZone);
+  const later = offsetAt(shown + DAY_MS, timeZone);
+  let [before, end] = [shown - later, shown - earlier];
+  if (later <= earlier || offsetAt(before, timeZone) !== earlier) return Infinity;
+  if (offsetAt(end, timeZone) !== later) return Infinity;
+  while (end - before > 1) {
+    const middle = Math.floor((before + end) / 2);
+    if (offsetAt(middle, timeZone) === earlier) before = middle;
+    else end = middle;
+  }
+  return end;
+}
+
+/** Offset of a zone from UTC at a time, in ms. @throws {RangeError} if the zone is unknown. */
+export function offsetAt(time: number, timeZone: string): number {
+  if (timeZone === "UTC") return 0;
   const format =
     offsetFormats.get(timeZone) ??
     new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
@@ -77,20 +101,23 @@ export async function cronProblem(expression: string): Promise<string | null> {
   // The package would also accept a single date.
   if (!expression.startsWith("@") && fields !== 5 && fields !== 6) return `${fields} fields`;
   try {
-    const parsed = await parse(expression, "UTC");
-    return parsed.nextRun(SOME_DAY) === null ? "it never matches a date" : null;
+    const clock = await parse(expression);
+    return clock.nextRun(SOME_DAY) === null ? "it never matches a date" : null;
   } catch (error) {
     return error instanceof Error ? error.message.replace(/^CronPattern: /, "") : String(error);
   }
 }
 
-async function parse(expression: string, timezone: string): Promise<Cron> {
+/** Without a zone, the expression yields what a clock would show. */
+async function parse(expression: string, timezone?: string): Promise<Cron> {
+  const key = `${timezone} ${expression}`;
+  const known = parsed.get(key);
+  if (known !== undefined) return known;
   const { Cron } = await import("croner");
-  const options: CronOptions = {
-    timezone,
-    paused: true,
-    mode: "5-or-6-parts",
-    fixedTimeRule: "no-wildcard",
-  };
-  return new Cron(expression, options);
+  const zone = timezone === undefined ? { utcOffset: 0 } : { timezone };
+  const options = { paused: true, mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
+  const cron = parsed.get(key) ?? new Cron(expression, { ...options, ...zone });
+  if (parsed.size >= PARSED_MAX) parsed.clear();
+  parsed.set(key, cron);
+  return cron;
 }

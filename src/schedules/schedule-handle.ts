@@ -108,13 +108,9 @@ export async function listSchedules(
 ): Promise<SchedulePage> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
   const { runs, nextCursor } = await client.listRuns(filter, page);
-  const describe = ({
-    workflowId,
-  }: {
-    workflowId: string;
-  }): Promise<ScheduleDescription | null> => {
-    const handle = new ScheduleHandle(client, workflowId.slice(scheduleRunId("").length), null);
-    return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
+  const describe = (run: { workflowId: string }): Promise<ScheduleDescription | null> => {
+    const handle = new ScheduleHandle(client, run.workflowId.slice(scheduleRunId("").length), null);
+    return handle.describeRunning({ consistency: page?.consistency }).catch((error: unknown) => {
       // It has been deleted meanwhile.
       if (error instanceof ScheduleNotFoundError) return null;
       throw error;
@@ -194,9 +190,15 @@ export class ScheduleHandle implements Schedule {
   async describe(options?: ReadOptions): Promise<ScheduleDescription> {
     const parsed = optionsObject("describe", options, { known: ["consistency"] });
     const { status } = await this.#unwrap(this.#run.describe(parsed));
-    const state = await this.#state(parsed);
+    if (status !== "running") throw this.#notFound();
+    return this.describeRunning(parsed);
+  }
+
+  /** Describes a schedule whose run is known to be running. */
+  async describeRunning(options: ReadOptions): Promise<ScheduleDescription> {
+    const state = await this.#state(options);
     const { isDeleted, spec, pause, recentRuns, lastError } = state;
-    if (isDeleted || status !== "running") throw this.#notFound();
+    if (isDeleted) throw this.#notFound();
     const { start, workflowName, input, cron, timeZone, startAt, endAt, overlap } = spec;
     const { nextTimes: next, skipped } = await this.#outlook(state);
     return {

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed, METADATA_KEY, utf8Size } from "../model/base/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
 import { type Duration, parseDuration, timeToMs } from "../util/duration.ts";
-import { cronProblem } from "./cron.ts";
+import { cronProblem, offsetAt } from "./cron.ts";
 import { nextTimes } from "./next-times.ts";
 import type { ScheduledStart, ScheduleSpec, ScheduleTiming } from "./schedule-spec.ts";
 
@@ -126,7 +126,7 @@ function expressionsOf(cron: unknown): readonly string[] {
 function checkTimeZone(timeZone: unknown = "UTC"): string {
   try {
     if (typeof timeZone !== "string") throw new TypeError("not a string");
-    new Intl.DateTimeFormat("en", { timeZone }).format(0);
+    offsetAt(0, timeZone);
     return timeZone;
   } catch {
     const expected = 'a time zone such as "Europe/Berlin"';

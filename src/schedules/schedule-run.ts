@@ -4,8 +4,8 @@
  * Invariants: a run's workflow id is derived from its time, and each id is started once. So a time gets one run, whichever node crashes.
  * The schedule continues as new only when that loses nothing: no run is in progress, or the overlap policy ignores them.
  *
- * Every schedule starts under rules 1, which nodes of command level 2 replay too, so its behaviour under them must not change. The
- * leader's signal (workflow/jobs/background-jobs.ts) switches it to rules 2.
+ * A run of replay rules 2 has rules 2 from its start. Older runs start under rules 1, which must not
+ * change, until the leader's signal (workflow/jobs/background-jobs.ts) switches them.
  */
 
 import type { StepContext } from "../api/context.ts";
@@ -138,6 +138,7 @@ export class ScheduleRun {
     this.#triggeredAt = state?.triggeredAt ?? 0;
     this.#progress = state?.progress ?? null;
     this.#started = started ?? [];
+    if (ctx.replayRules >= 2) this.#switchRules();
     this.#reported = this.#progress === null ? undefined : null;
     // With `allowAll` the run before may have left runs in progress, whose ends this one does not see.
     this.#maybeEndBusy();

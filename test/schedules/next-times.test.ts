@@ -62,6 +62,18 @@ describe("on the days when clocks change", () => {
       times: ["2026-03-29T01:00Z", "2026-04-05T00:00Z"],
     },
     {
+      name: "a search from the second pass of a repeated hour finds the next gap",
+      timing: { cron: ["30 23 * 3,10 6L"], timeZone: "America/Nuuk" },
+      after: "2025-10-26T01:10Z",
+      times: ["2026-03-29T01:00Z"],
+    },
+    {
+      name: "times far from the change have the offset of their own day",
+      timing: { cron: ["0 9 15 * *"], timeZone: "Europe/Berlin" },
+      after: "2026-03-01T00:00Z",
+      times: ["2026-03-15T08:00Z", "2026-04-15T07:00Z"],
+    },
+    {
       name: "a step matches both passes of a repeated hour",
       timing: { cron: ["0 */2 * * *"], timeZone: "Europe/Berlin" },
       after: "2026-10-24T23:00Z",

@@ -18,6 +18,7 @@ import type { IdSource } from "../../util/ids.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import { NO_OWNER, type Proposals } from "../leader/proposals.ts";
+import { readStart } from "../leader/run-ends.ts";
 import { RetentionScan, type RetentionScanOptions } from "./retention-scan.ts";
 import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 
@@ -207,6 +208,7 @@ class ScheduleUpgrades {
     const term = this.#options.term();
     if (term === null || !this.#isKnownToAll()) return;
     if (attributesOf(state, run).some(({ name }) => name === SCHEDULE_RULES)) return;
+    if ((readStart(state, run).rules ?? 0) >= 2) return;
     const command = encodeCommand({
       type: "Signal",
       workflowId: run.workflowId,

@@ -256,7 +256,7 @@ class NextStarts {
     const { registry, payloadBytesMax: limitBytes, historyLimits } = this.#options;
     const { workflowId, workflowName } = run;
     const { workflowVersion, input: raw } = ending;
-    const first = this.#startOf(run);
+    const first = readStart(this.#options.state, run);
     const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
       first;
     const held = run.pending(QUEUE_SLOT_KEY)?.place;
@@ -307,24 +307,20 @@ class NextStarts {
       start(encodeChecked(value, { field, limitBytes }).payload),
     );
   }
-
-  #startOf(run: RunSlot["run"]): RunStart {
-    const { state } = this.#options;
-    const at = { group: 0, index: 0 };
-    const event = readValue(state, historyKey(run, 0), (row) => decodeRunEvent(0, row, at));
-    const command = event?.command;
-    invariant(
-      command?.type === "RunStart",
-      () => `${run.workflowId} has a history that does not start with RunStart`,
-    );
-    return command;
-  }
 }
 
 /** Derives the next run's id from the previous one, so that every leader proposes the same id. */
 function idAfter(runId: Uint8Array): Uint8Array {
   const hash = createHash("sha256").update(runId).update("continue as new").digest();
   return new Uint8Array(hash.subarray(0, ID_BYTES));
+}
+
+/** Reads the first event of an active run. */
+export function readStart(state: NextStartsOptions["state"], run: RunSlot["run"]): RunStart {
+  const at = { group: 0, index: 0 };
+  const start = readValue(state, historyKey(run, 0), (row) => decodeRunEvent(0, row, at))?.command;
+  invariant(start?.type === "RunStart", () => `the start of ${run.workflowId} is missing`);
+  return start;
 }
 
 /** The unfinished work of a run. */
