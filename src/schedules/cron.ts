@@ -37,6 +37,7 @@ export async function cronTimes(
     for (let left = count; left > 0; ) {
       const shown = nextAfter(clock, time + (offset ?? offsetAt(time, timeZone)));
       if (shown === Infinity) break;
+      // Near a clock change, search a day at a time: `shown` may be in an hour that has passed.
       const limit = offset === null ? time + DAY_MS : LAST_TIME;
       if (offset !== null) offset = steadyOffset(shown, timeZone);
       let next = shown - (offset ?? 0);

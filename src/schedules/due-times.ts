@@ -39,6 +39,7 @@ export class DueTimes {
   #busy: BusyTime | null;
   /** An overlapped time that still gets its run, however long the earlier run takes. */
   #buffered: DueTime | null;
+  /** True if there are no times after the computed ones. */
   #isLast = false;
 
   constructor({ known, knownThrough, busy, buffered }: DueTimesState) {
@@ -51,11 +52,6 @@ export class DueTimes {
   get state(): DueTimesState {
     const [known, knownThrough] = [this.#known, this.#knownThrough];
     return { known, knownThrough, busy: this.#busy, buffered: this.#buffered };
-  }
-
-  /** True if there are no times after the computed ones. */
-  get isLast(): boolean {
-    return this.#isLast;
   }
 
   /** Resets the times, so that the next one is after `time`. */
