@@ -1,8 +1,8 @@
 /**
  * The byte format of a frame: route, checksum, and the messages of all groups.
  *
- * Invariants: entry data is copied once into the frame and once out of it, so a decoded message owns its bytes and does not keep the frame
- * in memory. A frame that cannot be decoded has no effect.
+ * Invariants: a decoded message keeps its frame in memory only if one large entry fills the frame.
+ * A frame that cannot be decoded has no effect.
  */
 import { crc32 } from "node:zlib";
 import { raftwork } from "../gen/raftwork.js";
@@ -35,6 +35,8 @@ const MESSAGE_NUMBERS: ReadonlyMap<string, number> = new Map(
   MESSAGE_TYPES.flatMap((type, number) => (isLocalType(type) ? [] : [[type, number]])),
 );
 const UINT64_FIELDS = ["to", "from", "term", "logTerm", "index", "commit", "rejectHint"] as const;
+/** From this size on, in bytes, an entry that fills its frame is not copied out of it. */
+const VIEW_BYTES_MIN = 64 * 1024;
 const TAG_ROUTE = 0x0a;
 const TAG_CHECKSUM = 0x15;
 const TAG_MESSAGE = 0x1a;
@@ -197,11 +199,13 @@ function messageOf(record: raftwork.RaftMessage): GroupMessage {
 }
 
 function entryOf(record: raftwork.RaftEntry): Entry {
+  const { data } = record;
+  const fillsFrame = data.length >= VIEW_BYTES_MIN && data.length > 0.9 * data.buffer.byteLength;
   return makeEntry({
     term: uint64(record.term, "entry.term"),
     index: uint64(record.index, "entry.index"),
     type: choice(ENTRY_TYPES, record.type, "entry.type"),
-    data: own(record.data),
+    data: fillsFrame ? data : own(data),
   });
 }
 

@@ -1,12 +1,13 @@
 // The wire formats. Method: round trips of random messages, and mutated bytes, which must yield a typed error or well-formed messages.
 // fast-check prints the seed.
+import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError, MalformedBytesError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
 import { isLocalType } from "../../src/raft/message-check.ts";
-import { MESSAGE_TYPES, makeMessage } from "../../src/raft/types.ts";
+import { MESSAGE_TYPES, makeEntry, makeMessage } from "../../src/raft/types.ts";
 import { formatAddress, parseAddress } from "../../src/transport/address.ts";
 import {
   decodeFrame,
@@ -154,6 +155,25 @@ describe("frames", () => {
       }),
       { numRuns: cases(3000) },
     );
+  });
+
+  test.each([
+    { sizes: [100_000, 10], kept: [true, false] },
+    { sizes: [100_000, 100_000], kept: [false, false] },
+  ])("only an entry that fills its frame keeps it in memory: $sizes", ({ sizes, kept }) => {
+    const entries = sizes.map((size, at) =>
+      makeEntry({
+        term: 1,
+        index: at + 1,
+        type: "normal",
+        data: new Uint8Array(size).fill(at + 1),
+      }),
+    );
+    const message = makeMessage({ type: "append", to: 1, entries });
+    const frame = Buffer.from(encodeFrame(route, [{ group: 1, message }]));
+    const found = decodeFrame(frame, route.length)[0]?.message.entries ?? [];
+    expect(found.map(({ data }) => data.buffer === frame.buffer)).toEqual(kept);
+    expect(isDeepStrictEqual(found, entries)).toBe(true);
   });
 
   test("messages from a node to itself are neither sent nor accepted", () => {

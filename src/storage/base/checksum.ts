@@ -21,19 +21,24 @@ export function seal(key: string, value: Uint8Array, mask: number = 0): Uint8Arr
 }
 
 /** Longest result that `sealTransient` writes into its buffer, in bytes. */
-const REUSED_BYTES_MAX = 1024;
-const reusedBuffer = new ArrayBuffer(REUSED_BYTES_MAX);
-/** Views of the reused buffer, by length. Creating a view costs more than sealing a short value. */
+const REUSED_BYTES_MAX = 16 * 1024 * 1024;
+const SHORT_BYTES_MAX = 1024;
+let reusedBuffer = new ArrayBuffer(SHORT_BYTES_MAX);
+/** Short views of the buffer, by length. Creating a view costs more than sealing a short value. */
 const reusedViews = new Map<number, Uint8Array>();
 
 /** Like `seal`, but the next call may overwrite the result. For callers that copy it at once. */
 export function sealTransient(key: string, value: Uint8Array): Uint8Array {
   const length = value.length + CHECKSUM_BYTES;
   if (length > REUSED_BYTES_MAX) return seal(key, value);
+  if (length > reusedBuffer.byteLength) {
+    reusedBuffer = new ArrayBuffer(Math.min(2 * length, REUSED_BYTES_MAX));
+    reusedViews.clear();
+  }
   let sealed = reusedViews.get(length);
   if (sealed === undefined) {
     sealed = new Uint8Array(reusedBuffer, 0, length);
-    reusedViews.set(length, sealed);
+    if (length <= SHORT_BYTES_MAX) reusedViews.set(length, sealed);
   }
   sealed.set(value);
   const checksum = checksumOf(key, value);

@@ -27,7 +27,7 @@ const FIRST_FILE_BYTES = MIB;
 /** Each file is this many times larger than the one before, up to the limit. */
 const GROWTH = 4;
 /** Maximum size of a frame buffer that is reused for the next flush, in bytes. */
-const KEPT_BUFFER_BYTES = MIB;
+const KEPT_BUFFER_BYTES = 16 * MIB;
 
 export interface JournalOptions {
   readonly files: JournalFiles;
@@ -259,9 +259,7 @@ export class Journal {
 
   #bufferOf(bytes: number): Buffer {
     if (this.#buffer.length < bytes || this.#buffer.length > KEPT_BUFFER_BYTES) {
-      this.#buffer = Buffer.allocUnsafeSlow(
-        Math.max(bytes, 2 * Math.min(bytes, KEPT_BUFFER_BYTES / 2)),
-      );
+      this.#buffer = Buffer.allocUnsafeSlow(bytes > KEPT_BUFFER_BYTES / 2 ? bytes : 2 * bytes);
     }
     return this.#buffer.subarray(0, bytes);
   }

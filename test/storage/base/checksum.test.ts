@@ -31,6 +31,7 @@ test.each<[string, Uint8Array]>([
 
 test("a transient seal has the same bytes at every length, whatever was sealed before", () => {
   const lengths = Array.from({ length: 1100 }, (_, length) => length);
+  lengths.push(5000, 300_000, 17 * 1024 * 1024);
   for (const [at, length] of [...lengths, ...lengths.toReversed()].entries()) {
     const value = Buffer.alloc(length, `value ${at}`);
     expect(Buffer.compare(sealTransient(KEY, value), seal(KEY, value)), `${length} bytes`).toBe(0);
