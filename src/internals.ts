@@ -9,7 +9,6 @@ export type { NodeCore } from "./runtime/node-core.ts";
 export { openNodeParts } from "./runtime/node-parts.ts";
 export { checkOptions } from "./runtime/options.ts";
 export { RunClient } from "./runtime/run-client.ts";
-export { RingPort, ThreadRing } from "./runtime/thread/ring.ts";
 export { DataCipher } from "./storage/encryption/data-cipher.ts";
 export { JournalOnDisk } from "./storage/journal/disk.ts";
 export { LevelBackend } from "./storage/level-backend.ts";

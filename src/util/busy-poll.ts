@@ -32,14 +32,6 @@ const PAUSE_MS = { first: 200, max: 10_000 };
 /** Number of waits in the moving mean of their duration. */
 const USUAL_OF = 8;
 
-/** Callbacks for code that checks something while the loop spins. */
-export interface PollWatch {
-  started(): void;
-  /** Called on each iteration of the loop. */
-  turned(): void;
-  ended(): void;
-}
-
 export interface BusyPollOptions {
   readonly scheduler: Pick<Scheduler, "now" | "setImmediate">;
   readonly runQueue: RunQueue;
@@ -48,8 +40,6 @@ export interface BusyPollOptions {
    * @defaultValue 0
    */
   readonly lingerMs?: number | undefined;
-  /** @defaultValue no watch */
-  readonly watch?: PollWatch | undefined;
 }
 
 /** Keeps one thread awake through its short waits. */
@@ -57,7 +47,6 @@ export class BusyPoll {
   readonly #scheduler: BusyPollOptions["scheduler"];
   readonly #contention: Contention;
   readonly #lingerMs: number;
-  readonly #watch: PollWatch | undefined;
   #until = 0;
   #isSpinning = false;
   #isStopped = false;
@@ -74,18 +63,17 @@ export class BusyPoll {
   #pausedUntil = 0;
   #pauseMs = PAUSE_MS.first;
 
-  constructor({ scheduler, runQueue, lingerMs = 0, watch }: BusyPollOptions) {
+  constructor({ scheduler, runQueue, lingerMs = 0 }: BusyPollOptions) {
     this.#scheduler = scheduler;
     this.#contention = new Contention(runQueue);
     this.#lingerMs = lingerMs;
-    this.#watch = watch;
   }
 
   /**
    * Creates a BusyPoll for the calling thread. Returns undefined if polling is useless: with one processor, or on a system that does not
    * report contention.
    */
-  static ofThread(options: Pick<BusyPollOptions, "lingerMs" | "watch"> = {}): BusyPoll | undefined {
+  static ofThread(options: Pick<BusyPollOptions, "lingerMs"> = {}): BusyPoll | undefined {
     if (availableParallelism() < 2) return undefined;
     const runQueue = openRunQueue();
     if (runQueue === null) return undefined;
@@ -127,19 +115,12 @@ export class BusyPoll {
     this.#until = until;
     if (this.#isSpinning) return;
     this.#isSpinning = true;
-    this.#watch?.started();
     this.#scheduler.setImmediate(this.#spin);
   }
 
   readonly #spin = (): void => {
-    try {
-      this.#watch?.turned();
-    } finally {
-      // The loop continues even if the watch threw, because the process may survive that.
-      this.#isSpinning = this.#scheduler.now() < this.#until;
-      if (this.#isSpinning) this.#scheduler.setImmediate(this.#spin);
-      else this.#watch?.ended();
-    }
+    this.#isSpinning = this.#scheduler.now() < this.#until;
+    if (this.#isSpinning) this.#scheduler.setImmediate(this.#spin);
   };
 
   /** Updates the contention estimate if a window has ended. */

@@ -314,11 +314,14 @@ describe("the log, seen from the main thread", () => {
     // The messages that the host has received so far.
     const posted = (): string[] => {
       ports.pump();
-      return arrived.map(([name, body]) =>
-        name === "save" || name === "applied"
-          ? `${name} ${(body as AppliedPosition).appliedIndex}`
-          : name,
-      );
+      return arrived.map(([name, body]) => {
+        const { applied, appliedIndex } = (body ?? {}) as {
+          applied?: AppliedPosition | null;
+          appliedIndex?: number;
+        };
+        if (applied) return `${name} with applied ${applied.appliedIndex}`;
+        return appliedIndex === undefined ? name : `${name} ${appliedIndex}`;
+      });
     };
     const batches = (): number[] => {
       ports.pump();
@@ -338,23 +341,25 @@ describe("the log, seen from the main thread", () => {
     return packEvents([{ type: "committed", index, term: 1, bytes: bytesOf, tickets }]);
   }
 
-  test("a lone proposer's next proposal is sent before the acknowledgement that it follows from", async () => {
+  test("a lone proposer's next proposal carries the acknowledgement that it follows from", async () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
     await Promise.resolve();
     main.handleEvents(committed(1, [1]));
     turn();
     await Promise.resolve();
-    expect(posted()).toEqual(["propose", "propose", "applied 1"]);
+    expect(posted()).toEqual(["propose", "propose with applied 1"]);
   });
 
   test("the acknowledgement is sent at the end of the turn when no proposal follows", async () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
-    main.handleEvents(committed(1, [1]));
+    await Promise.resolve();
+    const dropped: LogEvent = { type: "dropped", tickets: [1], reason: "notLeader" };
+    main.handleEvents(packEvents([...unpackEvents(committed(1, null)), dropped]));
+    expect(posted()).toEqual(["propose"]);
     turn();
-    turn();
-    expect(posted().filter((one) => one !== "propose")).toEqual(["applied 1"]);
+    expect(posted()).toEqual(["propose", "applied 1"]);
   });
 
   test("the acknowledgement is sent at once while more is in flight, and on a follower", async () => {

@@ -16,8 +16,6 @@ class Loop {
   waitedShare = 0;
   closed = 0;
   readonly poll: BusyPoll;
-  /** The calls of its watch, with turns as a count. */
-  readonly watched: (string | number)[] = [];
   #waitedMs = 0;
   #asked: (() => void)[] = [];
 
@@ -37,15 +35,6 @@ class Loop {
         close: () => {
           this.closed += 1;
         },
-      },
-      watch: {
-        started: () => this.watched.push("began"),
-        turned: () => {
-          const last = this.watched.at(-1);
-          if (typeof last === "number") this.watched[this.watched.length - 1] = last + 1;
-          else this.watched.push(1);
-        },
-        ended: () => this.watched.push("ended"),
       },
     });
   }
@@ -202,18 +191,6 @@ describe("a thread that lingers", () => {
     expect(loop.wait(0.2, 20).after).toBeLessThanOrEqual(31);
     expect(loop.wait(0.2, 20).after).toBeLessThanOrEqual(1);
   });
-});
-
-test("an observer is notified of the start, each iteration and the end, including an early end", () => {
-  const loop = quiet();
-  loop.watched.length = 0;
-  const { during, after } = loop.wait(0.2, 0.1);
-  expect(loop.watched).toEqual(["began", during + after, "ended"]);
-  loop.watched.length = 0;
-  loop.poll.started();
-  loop.poll.stop();
-  loop.pass(1);
-  expect(loop.watched).toEqual(["began", 1, "ended"]);
 });
 
 test("polling ends after stop(), and the run queue is closed once", () => {

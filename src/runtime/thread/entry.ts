@@ -18,7 +18,6 @@ import { ThreadGroup } from "./group.ts";
 import type { ThreadData } from "./host-thread.ts";
 import { ThreadLogger } from "./logger.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
-import { decodeToHost, encodeToMain, RingPort, ThreadRing } from "./ring.ts";
 import { ThreadServer } from "./server.ts";
 
 /**
@@ -60,7 +59,7 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
   });
   const group = new ThreadGroup(channel, () => host.replica.machineTimeNow());
   const backend = await LevelBackend.openBeside(dataDir, {
-    busyPoll: busyPoll ? { lingerMs: LINGER_MS, watch: port.watch } : undefined,
+    busyPoll: busyPoll ? { lingerMs: LINGER_MS } : undefined,
     // HTTP/2 sends only when the event loop continues, so a leader that blocked would delay its followers' writes until its own had ended.
     mayBlock: () => cluster === null || !group.isLeader,
   });
@@ -132,13 +131,7 @@ const candidates = new KnownCandidates(({ nodeId, address }) => {
 });
 
 invariant(parentPort !== null, "this file must run in a worker thread");
-const port: RingPort = new RingPort({
-  port: parentPort,
-  out: { ring: new ThreadRing(data.rings.toMain), encode: encodeToMain },
-  in: { ring: new ThreadRing(data.rings.toHost), decode: decodeToHost },
-  scheduler: systemScheduler,
-});
-const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>(port, {
+const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>(parentPort, {
   posts: {
     propose: (body) => {
       openServer().posts.propose(body);

@@ -11,9 +11,7 @@ import { PackageIncompleteError, RuntimeClosedError } from "../../errors/index.t
 import { errorOf } from "../../model/failure.ts";
 import type { ReplicaLimits } from "../../replica/options.ts";
 import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
-import type { PollWatch } from "../../util/busy-poll.ts";
 import type { Logger } from "../../util/logger.ts";
-import { systemScheduler } from "../../util/scheduler.ts";
 import type { HostDependencies } from "../host/raft-host.ts";
 import type { CheckedCluster } from "../options/cluster-options.ts";
 import type { TurnWatchData } from "../watch/turn-watch.ts";
@@ -23,7 +21,6 @@ import type { ThreadCluster } from "./cluster.ts";
 import type { ThreadLog } from "./log.ts";
 import { writeLine } from "./logger.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
-import { decodeToMain, encodeToHost, RingPort, ThreadRing } from "./ring.ts";
 
 /** A quarter of V8's default, which saves 24 MB. Few objects of the thread survive, so collections still take about 2 % of its time. */
 const YOUNG_GENERATION_MEBIBYTES = 12;
@@ -59,12 +56,11 @@ export interface ThreadData {
   /** Data for checking the main thread's turns; null if this thread does not check them. */
   readonly turns: TurnWatchData | null;
   readonly cells: SharedArrayBuffer;
-  readonly rings: { readonly toHost: SharedArrayBuffer; readonly toMain: SharedArrayBuffer };
 }
 
 interface HostThreadOptions
   extends HostDependencies,
-    Omit<ThreadData, "cells" | "rings" | "dataDir"> {
+    Omit<ThreadData, "cells" | "dataDir"> {
   readonly directory: { readonly path: string };
   readonly logger: Logger;
   readonly discoveries: Discoveries | undefined;
@@ -110,8 +106,6 @@ export class HostThread {
   /** Null until the group is open. */
   group: ClusterGroup | null = null;
   mirror: GroupMirror | null = null;
-  /** Receives the host's messages while this thread busy-polls. */
-  readonly watch: PollWatch;
   readonly #worker: Worker;
   readonly #options: HostThreadOptions;
   #isEnding = false;
@@ -121,26 +115,17 @@ export class HostThread {
     this.#options = options;
     const { nodeId, limits, cluster, seed, watchdogMs, busyPoll, logLevel, turns } = options;
     const shared = { nodeId, limits, cluster, seed, watchdogMs, busyPoll, logLevel, turns };
-    const [toHost, toMain] = [new ThreadRing(), new ThreadRing()];
     const workerData: ThreadData = {
       ...shared,
       labels: options.labels,
       dataDir: options.directory.path,
       cells: this.cells.buffer,
-      rings: { toHost: toHost.buffer, toMain: toMain.buffer },
     };
     this.cells.alive();
     const entry = findEntryFile();
     this.#worker = startWorker(entry, workerData);
     const handlers = { posts: this.#posts(), calls: this.#calls() };
-    const port = new RingPort({
-      port: this.#worker,
-      out: { ring: toHost, encode: encodeToHost },
-      in: { ring: toMain, decode: decodeToMain },
-      scheduler: systemScheduler,
-    });
-    this.watch = port.watch;
-    this.channel = new ThreadChannel<ToHost, ToMain>(port, handlers);
+    this.channel = new ThreadChannel<ToHost, ToMain>(this.#worker, handlers);
     this.#worker.on("error", (error: unknown) => {
       this.#onExit(existsSync(entry) ? error : missing(error));
     });

@@ -140,8 +140,8 @@ export class ThreadLog implements ReplicatedLog {
 
   applied(position: AppliedPosition): void {
     this.#applied = position;
-    // The host waits for this before it sends more events. If nothing is in flight, send the next proposals first, because a run is
-    // waiting for those.
+    // The host waits for this before it sends more events. If nothing is in flight, it goes with the
+    // next proposals.
     if (this.#isLastSettled) this.#scheduleSend();
     else this.#sendProgress();
   }
@@ -242,8 +242,9 @@ export class ThreadLog implements ReplicatedLog {
     const isHeld = this.#isSingleBatch && this.#inFlight.size > proposals.length;
     if (proposals.length > 0 && !isHeld) {
       this.#unsent = [];
-      const packed = packProposals(proposals);
-      channel.post("propose", packed, [packed.bytes.buffer, packed.numbers.buffer]);
+      const { bytes, numbers } = packProposals(proposals);
+      channel.post("propose", { bytes, numbers, applied: this.#applied }, [bytes.buffer]);
+      this.#applied = null;
     }
     this.#sendProgress();
     if (dropped.length > 0) this.#deliver(dropped);

@@ -20,6 +20,7 @@ import type { Members } from "../../model/commands/members.ts";
 import type { Published, PublishedWorkflow } from "../../model/commands/published.ts";
 import type {
   AppliedPosition,
+  CommittedBatch,
   LogEvent,
   LogPosition,
   Proposal,
@@ -71,7 +72,8 @@ export interface ClusterView {
 /** Messages to the host's thread. */
 export interface ToHost {
   readonly posts: {
-    readonly propose: PackedProposals;
+    /** `applied` saves the message that would follow. */
+    readonly propose: PackedProposals & { readonly applied: AppliedPosition | null };
     readonly applied: AppliedPosition;
     readonly save: PackedSave;
     /** The main thread reads this generation of the state from now on. */
@@ -181,7 +183,7 @@ export interface PackedProposals {
   /** The commands, concatenated. */
   readonly bytes: Uint8Array<ArrayBuffer>;
   /** For each command: its length, its term, its ticket, and 1 if it comes from outside. */
-  readonly numbers: Float64Array<ArrayBuffer>;
+  readonly numbers: readonly number[];
 }
 
 const NUMBERS = 4;
@@ -189,14 +191,9 @@ const NUMBERS = 4;
 /** Packs commands. */
 export function packProposals(proposals: readonly Proposal[]): PackedProposals {
   const bytes = joined(proposals.map(({ command }) => command));
-  const numbers = new Float64Array(proposals.length * NUMBERS);
-  let at = 0;
+  const numbers: number[] = [];
   for (const { command, term, ticket, source } of proposals) {
-    numbers[at] = command.length;
-    numbers[at + 1] = term;
-    numbers[at + 2] = ticket;
-    numbers[at + 3] = source === "outside" ? 1 : 0;
-    at += NUMBERS;
+    numbers.push(command.length, term, ticket, source === "outside" ? 1 : 0);
   }
   return { bytes, numbers };
 }
@@ -206,12 +203,7 @@ export function unpackProposals({ bytes, numbers }: PackedProposals): Proposal[]
   const proposals: Proposal[] = [];
   let from = 0;
   for (let at = 0; at < numbers.length; at += NUMBERS) {
-    const length = numbers[at] ?? 0;
-    const [term = 0, ticket = 0, isOutside = 0] = [
-      numbers[at + 1],
-      numbers[at + 2],
-      numbers[at + 3],
-    ];
+    const [length = 0, term = 0, ticket = 0, isOutside] = numbers.slice(at, at + NUMBERS);
     const command = bytes.subarray(from, from + length);
     proposals.push({ command, term, ticket, source: isOutside === 1 ? "outside" : "engine" });
     from += length;
@@ -267,34 +259,39 @@ export function unpackSave(packed: PackedSave): Save {
   return { appliedIndex, generation, changes: { keys, values } };
 }
 
+/** A committed batch, with its length in place of its bytes. */
+type PackedBatch = readonly [
+  index: number,
+  term: number,
+  length: number,
+  tickets: CommittedBatch["tickets"],
+];
+
 /** Log events, with the bytes of their batches concatenated. */
 export interface PackedEvents {
-  /** The bytes of committed batches are empty here. */
-  readonly events: readonly LogEvent[];
+  readonly events: readonly (Exclude<LogEvent, CommittedBatch> | PackedBatch)[];
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Batch length of each event; 0 for an event without a batch. */
-  readonly lengths: Int32Array<ArrayBuffer>;
 }
 
 /** Packs events. */
 export function packEvents(events: readonly LogEvent[]): PackedEvents {
-  const parts = events.map((event) => (event.type === "committed" ? event.bytes : NO_BYTES));
-  const lengths = Int32Array.from(parts, ({ length }) => length);
-  const bare = events.map((event) => {
-    return event.type === "committed" ? { ...event, bytes: NO_BYTES } : event;
+  const batches: Uint8Array[] = [];
+  const packed = events.map((event) => {
+    if (event.type !== "committed") return event;
+    batches.push(event.bytes);
+    return [event.index, event.term, event.bytes.length, event.tickets] as const;
   });
-  return { events: bare, bytes: joined(parts), lengths };
+  return { events: packed, bytes: joined(batches) };
 }
 
 /** Unpacks events. The batches are views of the packed bytes. */
-export function unpackEvents({ events, bytes, lengths }: PackedEvents): LogEvent[] {
-  let from = 0;
-  return events.map((event, at) => {
-    const length = lengths[at] ?? 0;
-    if (event.type !== "committed") return event;
-    const batch = bytes.subarray(from, from + length);
-    from += length;
-    return { ...event, bytes: batch };
+export function unpackEvents({ events, bytes }: PackedEvents): LogEvent[] {
+  let end = 0;
+  return events.map((event) => {
+    if ("type" in event) return event;
+    const [index, term, length, tickets] = event;
+    end += length;
+    return { type: "committed", index, term, bytes: bytes.subarray(end - length, end), tickets };
   });
 }
 

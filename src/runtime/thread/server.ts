@@ -108,7 +108,7 @@ export class ThreadServer implements LogSink {
     // Refresh first, so that the clock and lease that the main thread reads are no older than the events.
     this.refresh();
     const packed = packEvents(events);
-    channel.post("events", packed, [packed.bytes.buffer, packed.lengths.buffer]);
+    channel.post("events", packed, [packed.bytes.buffer]);
     // Send the view after the event, so that it is no older than the event.
     if (events.some(({ type }) => type === "leaderKnown")) this.#mirror.now();
   }
@@ -128,6 +128,7 @@ export class ThreadServer implements LogSink {
     return {
       propose: (packed) => {
         for (const proposal of unpackProposals(packed)) host.log.propose(proposal);
+        if (packed.applied !== null) this.posts.applied(packed.applied);
       },
       applied: (position) => {
         if (this.#isStopped) return;

@@ -40,7 +40,7 @@ import { GroupMirror, HostThread, type ThreadData } from "./host-thread.ts";
 import { ThreadLog } from "./log.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
 
-export interface ThreadHostOptions extends Omit<ThreadData, "cells" | "rings" | "dataDir"> {
+export interface ThreadHostOptions extends Omit<ThreadData, "cells" | "dataDir"> {
   /** Locked by this process; released when the host ends. */
   readonly directory: DataDir;
   /** How long to wait for another process to close the database, in ms. */
@@ -131,7 +131,7 @@ export class ThreadHost implements RaftHost {
         cipher: encryption?.cipher,
         location: directory.path,
         scheduler: systemScheduler,
-        poll: options.busyPoll ? BusyPoll.ofThread({ watch: thread.watch }) : undefined,
+        poll: options.busyPoll ? BusyPoll.ofThread() : undefined,
         onFatal: options.onFatal,
       });
       thread.log = log;

@@ -22,7 +22,7 @@ export interface JournalDiskOptions {
   /** Directory used only by the journal. It is created with the first file. */
   readonly directory: string;
   /** Keeps the thread awake during writes; see util/busy-poll.ts. @defaultValue the thread sleeps */
-  readonly busyPoll?: Pick<BusyPollOptions, "lingerMs" | "watch"> | undefined;
+  readonly busyPoll?: Pick<BusyPollOptions, "lingerMs"> | undefined;
   /**
    * Returns true while the thread has nothing else to do during a write. If the disk is fast, it then performs small writes synchronously,
    * which is faster than a round trip through the thread pool.
