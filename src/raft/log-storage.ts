@@ -108,7 +108,7 @@ export class MemoryLogStorage implements LogStorage {
     if (start === undefined) return;
     invariant(
       start.index <= this.lastIndex() + 1,
-      `append at ${start.index} leaves a gap after ${this.lastIndex()}`,
+      () => `append at ${start.index} leaves a gap after ${this.lastIndex()}`,
     );
     this.#entries.length = start.index - first;
     for (const entry of kept) this.#entries.push(entry);

@@ -183,7 +183,7 @@ export class Progress {
   }
 
   #setNext(next: number): void {
-    invariant(next > this.#match, `next ${next} at or before match ${this.#match}`);
+    invariant(next > this.#match, () => `next ${next} at or before match ${this.#match}`);
     this.#next = next;
   }
 }
@@ -233,10 +233,13 @@ export class Inflights {
 
   /** Records a message whose last entry is `lastIndex`. */
   add(lastIndex: number, bytes: number): void {
-    invariant(!this.isFull(), `message ${lastIndex} sent into a full window of ${this.#count}`);
+    invariant(
+      !this.isFull(),
+      () => `message ${lastIndex} sent into a full window of ${this.#count}`,
+    );
     if (this.#count === this.#indexes.length) this.#grow();
     const newest = this.#count === 0 ? 0 : this.#indexAt(this.#count - 1);
-    invariant(lastIndex >= newest, `message ${lastIndex} sent after message ${newest}`);
+    invariant(lastIndex >= newest, () => `message ${lastIndex} sent after message ${newest}`);
     const slot = (this.#start + this.#count) % this.#indexes.length;
     this.#indexes[slot] = lastIndex;
     this.#sizes[slot] = bytes;

@@ -21,8 +21,9 @@ export type ConflictHint = EntryId;
 
 /** The whole log of one peer, stable or not, and how far it is committed and applied. */
 export class RaftLog {
+  /** The tail that is not known to be stable. */
+  readonly unstable: UnstableLog;
   readonly #storage: LogStorage;
-  readonly #unstable: UnstableLog;
   readonly #maxApplyingBytes: number;
   #committed: number;
   #applying: number;
@@ -37,7 +38,7 @@ export class RaftLog {
     invariant(Number.isSafeInteger(first) && first > 0, `first index ${first} of the storage`);
     invariant(Number.isSafeInteger(last) && last >= first - 1, `last index ${last} of the storage`);
     this.#storage = storage;
-    this.#unstable = new UnstableLog(last + 1);
+    this.unstable = new UnstableLog(last + 1);
     this.#maxApplyingBytes = maxApplyingBytes;
     // Until the host reports more, only the compacted entries count as applied.
     this.#committed = first - 1;
@@ -60,32 +61,27 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** The tail that is not known to be stable. */
-  get unstable(): UnstableLog {
-    return this.#unstable;
-  }
-
   /** Index of the first entry that can be read. */
   firstIndex(): number {
-    return this.#unstable.firstIndex() ?? this.#storage.firstIndex();
+    return this.unstable.firstIndex() ?? this.#storage.firstIndex();
   }
 
   /** Index of the last entry, or of the snapshot when there is none. */
   lastIndex(): number {
-    return this.#unstable.lastIndex() ?? this.#storage.lastIndex();
+    return this.unstable.lastIndex() ?? this.#storage.lastIndex();
   }
 
   /** The last entry; both numbers 0 for an empty log. */
   lastEntryId(): EntryId {
     const index = this.lastIndex();
     const term = this.term(index);
-    invariant(typeof term === "number", `the term of the last entry ${index} is ${term}`);
+    invariant(typeof term === "number", () => `the term of the last entry ${index} is ${term}`);
     return { term, index };
   }
 
   /** Term of an entry in [first - 1, last]. */
   term(index: number): number | Compacted | Unavailable {
-    const known = this.#unstable.term(index);
+    const known = this.unstable.term(index);
     if (known !== null) return known;
     if (index + 1 < this.firstIndex()) return "compacted";
     if (index > this.lastIndex()) return "unavailable";
@@ -123,7 +119,7 @@ export class RaftLog {
     if (conflict !== 0) {
       invariant(
         conflict > this.#committed,
-        `entry ${conflict} conflicts with a committed entry (committed ${this.#committed})`,
+        () => `entry ${conflict} conflicts with a committed entry (committed ${this.#committed})`,
       );
       this.append(entries.slice(conflict - previous.index - 1));
     }
@@ -137,9 +133,9 @@ export class RaftLog {
     if (first === undefined) return this.lastIndex();
     invariant(
       first.index > this.#committed,
-      `append at ${first.index} over committed ${this.#committed}`,
+      () => `append at ${first.index} over committed ${this.#committed}`,
     );
-    this.#unstable.truncateAndAppend(entries);
+    this.unstable.truncateAndAppend(entries);
     return this.lastIndex();
   }
 
@@ -176,7 +172,10 @@ export class RaftLog {
   commitTo(index: number): void {
     if (index <= this.#committed) return;
     const last = this.lastIndex();
-    invariant(index <= last, `commit ${index} beyond the last entry ${last}: was the log damaged?`);
+    invariant(
+      index <= last,
+      () => `commit ${index} beyond the last entry ${last}: was the log damaged?`,
+    );
     this.#committed = index;
   }
 
@@ -190,8 +189,11 @@ export class RaftLog {
 
   /** Records that the state machine has applied entries up to `index`, `bytes` in total. */
   appliedTo(index: number, bytes: number): void {
-    invariant(index <= this.#committed, `applied ${index} beyond committed ${this.#committed}`);
-    invariant(index >= this.#applied, `applied ${index} before ${this.#applied}`);
+    invariant(
+      index <= this.#committed,
+      () => `applied ${index} beyond committed ${this.#committed}`,
+    );
+    invariant(index >= this.#applied, () => `applied ${index} before ${this.#applied}`);
     this.#applied = index;
     this.#applying = Math.max(this.#applying, index);
     this.#applyingBytes = Math.max(0, this.#applyingBytes - bytes);
@@ -200,8 +202,11 @@ export class RaftLog {
 
   /** Records that entries up to `index`, `bytes` in total, were handed out to be applied. */
   acceptApplying(index: number, bytes: number, allowUnstable: boolean): void {
-    invariant(index <= this.#committed, `applying ${index} beyond committed ${this.#committed}`);
-    invariant(index >= this.#applying, `applying ${index} before ${this.#applying}`);
+    invariant(
+      index <= this.#committed,
+      () => `applying ${index} beyond committed ${this.#committed}`,
+    );
+    invariant(index >= this.#applying, () => `applying ${index} before ${this.#applying}`);
     this.#applying = index;
     this.#applyingBytes += bytes;
     // The second case: the limit is not reached, but the next entry would have crossed it. Waiting
@@ -214,34 +219,37 @@ export class RaftLog {
   nextCommittedEntries(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return NO_ENTRIES;
     const freeBytes = this.#maxApplyingBytes - this.#applyingBytes;
-    invariant(freeBytes > 0, `applying ${this.#applyingBytes} bytes is not paused`);
+    invariant(freeBytes > 0, () => `applying ${this.#applyingBytes} bytes is not paused`);
     const high = this.#maxAppliable(allowUnstable) + 1;
     const entries = this.slice(this.#applying + 1, high, freeBytes);
-    invariant(typeof entries !== "string", `no committed entry ${this.#applying + 1} in the log`);
+    invariant(
+      typeof entries !== "string",
+      () => `no committed entry ${this.#applying + 1} in the log`,
+    );
     return entries;
   }
 
   /** Whether {@link nextCommittedEntries} returns any. */
   hasNextCommittedEntries(allowUnstable: boolean): boolean {
     // Entries after a snapshot wait until it is installed: the state machine has no base for them.
-    if (this.#applyingPaused || this.#unstable.snapshot !== null) return false;
+    if (this.#applyingPaused || this.unstable.snapshot !== null) return false;
     return this.#applying < this.#maxAppliable(allowUnstable);
   }
 
   /** Entries from `index` to the end, limited to `maxBytes`, but at least one. */
   entriesFrom(index: number, maxBytes: number): readonly Entry[] | Compacted | Unavailable {
-    if (index > this.lastIndex()) return NO_ENTRIES;
-    return this.slice(index, this.lastIndex() + 1, maxBytes);
+    const last = this.lastIndex();
+    return index > last ? NO_ENTRIES : this.slice(index, last + 1, maxBytes);
   }
 
   /** Entries with low <= index < high, limited to `maxBytes`, but at least one. */
   slice(low: number, high: number, maxBytes: number): readonly Entry[] | Compacted | Unavailable {
-    invariant(low <= high, `slice from ${low} to ${high}`);
+    invariant(low <= high, () => `slice from ${low} to ${high}`);
     if (low < this.firstIndex()) return "compacted";
-    invariant(high <= this.lastIndex() + 1, `slice up to ${high} beyond ${this.lastIndex()}`);
+    invariant(high <= this.lastIndex() + 1, () => `slice up to ${high} beyond ${this.lastIndex()}`);
     if (low === high) return NO_ENTRIES;
-    const offset = this.#unstable.offset;
-    if (low >= offset) return limitEntries(this.#unstable.slice(low, high), maxBytes);
+    const offset = this.unstable.offset;
+    if (low >= offset) return limitEntries(this.unstable.slice(low, high), maxBytes);
     const cut = Math.min(high, offset);
     const stored = this.#storage.entries({ low, high: cut, maxBytes });
     if (typeof stored === "string") return stored;
@@ -249,7 +257,7 @@ export class RaftLog {
     if (high <= offset || stored.length < cut - low) return stored;
     const bytes = entriesBytes(stored);
     if (bytes >= maxBytes) return stored;
-    const rest = limitEntries(this.#unstable.slice(offset, high), maxBytes - bytes);
+    const rest = limitEntries(this.unstable.slice(offset, high), maxBytes - bytes);
     // `limitEntries` returns one entry even over the limit, which is not allowed after other entries.
     if (rest.length === 1 && bytes + entriesBytes(rest) > maxBytes) return stored;
     return stored.concat(rest);
@@ -257,7 +265,7 @@ export class RaftLog {
 
   /** The newest snapshot: the one being installed, otherwise the storage's. */
   snapshot(): Snapshot | Unavailable {
-    return this.#unstable.snapshot ?? this.#storage.snapshot();
+    return this.unstable.snapshot ?? this.#storage.snapshot();
   }
 
   /** Replaces the whole log by a snapshot. */
@@ -267,18 +275,21 @@ export class RaftLog {
       `snapshot at ${snapshot.index} before committed ${this.#committed}`,
     );
     this.#committed = snapshot.index;
-    this.#unstable.restore(snapshot);
+    this.unstable.restore(snapshot);
   }
 
   #maxAppliable(allowUnstable: boolean): number {
     if (allowUnstable) return this.#committed;
-    return Math.min(this.#committed, this.#unstable.offset - 1);
+    return Math.min(this.#committed, this.unstable.offset - 1);
   }
 }
 
 function assertContiguous(entries: readonly Entry[], low: number): void {
-  invariant(entries.length > 0, `the storage gave no entries from ${low}`);
-  invariant(entries[0]?.index === low, `asked for ${low}, the storage gave ${entries[0]?.index}`);
+  invariant(entries.length > 0, () => `the storage gave no entries from ${low}`);
+  invariant(
+    entries[0]?.index === low,
+    () => `asked for ${low}, the storage gave ${entries[0]?.index}`,
+  );
   const last = entries[entries.length - 1];
-  invariant(last?.index === low + entries.length - 1, `a gap in stored entries from ${low}`);
+  invariant(last?.index === low + entries.length - 1, () => `a gap in stored entries from ${low}`);
 }

@@ -58,6 +58,8 @@ export class RawNode {
   /** Without asyncStorageWrites: the responses that `advance` delivers; null when none is due. */
   #stepsOnAdvance: readonly Message[] | null = null;
   #isInside = false;
+  /** False while there was no input since the pending work was taken or found empty. */
+  #hasInput = true;
 
   /** @throws {InvariantError} when an option is out of range or the storage contradicts itself. */
   constructor(config: RaftConfig) {
@@ -172,11 +174,16 @@ export class RawNode {
       if (message.to !== this.id || !isWellFormed(message)) return "invalid";
       if (isResponseType(type) && this.#peer.tracker.get(from) === undefined) return "unknownPeer";
     }
-    return this.#guarded(() => step(this.#peer, message));
+    return this.#step(message);
   }
 
   /** Whether {@link ready} would return anything to do. */
   hasReady(): boolean {
+    this.#hasInput &&= this.#hasWork();
+    return this.#hasInput;
+  }
+
+  #hasWork(): boolean {
     const peer = this.#peer;
     const { log } = peer;
     if (peer.messages.length > 0 || peer.messagesAfterAppend.length > 0) return true;
@@ -189,7 +196,11 @@ export class RawNode {
 
   /** Returns all pending work. It is not returned again. */
   ready(): Ready {
-    return this.#guarded(() => this.#takeReady());
+    this.#enter();
+    const ready = this.#takeReady();
+    this.#isInside = false;
+    this.#hasInput = false;
+    return ready;
   }
 
   /** Reports that the last Ready is written and applied. Only without asyncStorageWrites. */
@@ -267,8 +278,14 @@ export class RawNode {
   }
 
   #input(init: MessageInit): StepResult {
-    const message = makeMessage(init);
-    return this.#guarded(() => step(this.#peer, message));
+    return this.#step(makeMessage(init));
+  }
+
+  #step(message: Message): StepResult {
+    this.#enter();
+    const result = step(this.#peer, message);
+    this.#isInside = false;
+    return result;
   }
 
   #takeReady(): Ready {
@@ -307,12 +324,17 @@ export class RawNode {
 
   /** Runs one input to completion. A reentrant call would break the order of inputs. */
   #guarded<T>(work: () => T): T {
-    invariant(!this.#isInside, "the core was called from within a call");
-    this.#isInside = true;
+    this.#enter();
     const result = work();
-    // Not in a finally: after a broken invariant every further call fails.
     this.#isInside = false;
     return result;
+  }
+
+  /** Callers do not leave in a `finally`: after a broken invariant every further call fails. */
+  #enter(): void {
+    invariant(!this.#isInside, "the core was called from within a call");
+    this.#isInside = true;
+    this.#hasInput = true;
   }
 }
 

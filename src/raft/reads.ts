@@ -135,7 +135,7 @@ export class ReadQueue {
       id === self ? newest : this.#positionOf(id),
     );
     if (acked === Infinity || acked <= this.#confirmed) return NOTHING_CONFIRMED;
-    invariant(acked <= newest, `read ${acked} confirmed beyond the newest, ${newest}`);
+    invariant(acked <= newest, () => `read ${acked} confirmed beyond the newest, ${newest}`);
     const reads = this.#reads.splice(0, acked - this.#confirmed);
     this.#confirmed = acked;
     // Only promises made in response to these reads, or to later ones, are valid from the time of their request.

@@ -57,7 +57,7 @@ export function collectReady(peer: Peer, known: KnownStates): Ready {
     hardState.term !== known.hardState.term || hardState.vote !== known.hardState.vote;
   const isHardNew = isVoteNew || hardState.commit !== known.hardState.commit;
   const entries = log.unstable.nextEntries();
-  const work: Ready = {
+  const work: Omit<Ready, "messages"> & { messages: Ready["messages"] } = {
     softState: isSoftNew ? softState : null,
     hardState: isHardNew ? hardState : null,
     readStates: peer.readStates.length > 0 ? peer.readStates : NO_READ_STATES,
@@ -67,10 +67,10 @@ export function collectReady(peer: Peer, known: KnownStates): Ready {
     messages: peer.messages,
     mustSync: entries.length > 0 || isVoteNew,
   };
-  const messages = config.asyncStorageWrites
+  work.messages = config.asyncStorageWrites
     ? withStorageMessages(peer, work)
     : withMessagesAfterAppend(peer);
-  return { ...work, messages };
+  return work;
 }
 
 function withMessagesAfterAppend(peer: Peer): readonly Message[] {

@@ -20,7 +20,7 @@ export function maybeSendAppend(
   options: { readonly sendIfEmpty: boolean },
 ): boolean {
   const progress = peer.tracker.get(to);
-  invariant(progress !== undefined, `append message to ${to}, which is not a member`);
+  invariant(progress !== undefined, () => `append message to ${to}, which is not a member`);
   if (progress.isPaused()) return false;
   const index = progress.next - 1;
   const logTerm = peer.log.term(index);
@@ -63,7 +63,7 @@ export function sendTimeoutNow(peer: Peer, to: PeerId): void {
 
 function sendHeartbeat(peer: Peer, to: PeerId, context: Uint8Array): void {
   const progress = peer.tracker.get(to);
-  invariant(progress !== undefined, `heartbeat to ${to}, which is not a member`);
+  invariant(progress !== undefined, () => `heartbeat to ${to}, which is not a member`);
   // Never beyond `match`: after that index the peer's log may hold other entries.
   const commit = Math.min(progress.match, peer.log.committed);
   peer.send({ type: "heartbeat", to, commit, context, waitTicks: peer.roundTicks });

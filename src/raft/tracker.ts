@@ -185,7 +185,7 @@ export function assertConfiguration(configuration: Configuration, progress: Prog
   }
   for (const id of progress.keys()) {
     const isMember = incoming.includes(id) || outgoing.includes(id) || learners.includes(id);
-    invariant(isMember, `progress of ${id}, which is not a member`);
+    invariant(isMember, () => `progress of ${id}, which is not a member`);
   }
   for (const id of learnersNext) {
     invariant(outgoing.includes(id), `next learner ${id} is not an outgoing voter`);

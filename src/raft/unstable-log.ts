@@ -128,7 +128,7 @@ export class UnstableLog {
     const first = entries[0];
     if (first === undefined) return;
     const end = this.#offset + this.#entries.length;
-    invariant(first.index <= end, `append at ${first.index} leaves a gap after ${end - 1}`);
+    invariant(first.index <= end, () => `append at ${first.index} leaves a gap after ${end - 1}`);
     if (first.index <= this.#offset) {
       // Everything here is replaced, and the stored entries from this index on are obsolete.
       this.#offset = first.index;
@@ -146,9 +146,9 @@ export class UnstableLog {
   /** Entries with low <= index < high, all of which must be here. */
   slice(low: number, high: number): readonly Entry[] {
     const end = this.#offset + this.#entries.length;
-    invariant(low <= high, `slice from ${low} to ${high}`);
-    invariant(low >= this.#offset, `slice from ${low} before ${this.#offset}`);
-    invariant(high <= end, `slice up to ${high} after ${end}`);
+    invariant(low <= high, () => `slice from ${low} to ${high}`);
+    invariant(low >= this.#offset, () => `slice from ${low} before ${this.#offset}`);
+    invariant(high <= end, () => `slice up to ${high} after ${end}`);
     return this.#entries.slice(low - this.#offset, high - this.#offset);
   }
 }

@@ -141,12 +141,12 @@ export class Deliveries {
       lastIndex = entry.index;
       this.#deliver(node, entry);
     }
-    this.#applying.push(lastIndex, message.responses);
+    for (const response of message.responses) this.#applying.push(lastIndex, response);
   }
 
   /** Called when the sink has applied everything through `index`. Returns the responses to pass to the core. */
   appliedThrough(index: number): readonly Message[] {
-    return this.#applying.takeThrough(index).flat();
+    return this.#applying.takeThrough(index);
   }
 
   #deliver(node: RawNode, entry: Entry): void {

@@ -14,6 +14,8 @@ export interface LeaderLeaseOptions {
   readonly electionTicks: number;
   /** Maximum election timeout of a peer, in ticks. */
   readonly electionTicksMax: number;
+  /** Called when the lease was renewed or shortened. @defaultValue no callback */
+  readonly onChange?: (() => void) | undefined;
 }
 
 /** The leader lease of one replica. */
@@ -41,6 +43,7 @@ export class LeaderLease {
     this.#doubtedAt = -Infinity;
     this.#roundStartedAt = this.#options.clock.now();
     this.#expiresAt = this.#roundStartedAt + this.#minimumMs;
+    this.#options.onChange?.();
   }
 
   /**
@@ -54,6 +57,7 @@ export class LeaderLease {
       this.#expiresAt,
       requestedAt + Math.max(this.#minimumMs, promisedMs),
     );
+    this.#options.onChange?.();
   }
 
   /**
@@ -76,5 +80,6 @@ export class LeaderLease {
   #doubtUntil(ms: number): void {
     this.#doubtedAt = Math.max(this.#doubtedAt, ms);
     this.#expiresAt = Math.min(this.#expiresAt, this.#roundStartedAt + this.#minimumMs);
+    this.#options.onChange?.();
   }
 }

@@ -50,8 +50,8 @@ export interface LogHostOptions {
   readonly flushSent?: (() => void) | undefined;
   /** Sends snapshots to other nodes. @defaultValue no snapshots are made */
   readonly sendSnapshot?: SendSnapshot | undefined;
-  /** Called after each unit of work, before the event loop continues. @defaultValue no callback */
-  readonly onWorked?: (() => void) | undefined;
+  /** Called at each tick, and when a leader lease has changed. @defaultValue no callback */
+  readonly onTime?: (() => void) | undefined;
   /** True if proposals arrive in batches, so a flush need not wait for more. @defaultValue false */
   readonly isGathered?: boolean | undefined;
   /** Opens the measurement of this thread's wait for processors. @defaultValue assumes no waiting */
@@ -84,8 +84,9 @@ export class LogHost implements ReplicaHost<Replica> {
   readonly #logger: Logger;
   readonly #timing: Timing;
   readonly #options: LogHostOptions;
-  readonly #replicas = new Map<number, Replica>();
-  #dirty = new Set<Replica>();
+  readonly #replicas: Replica[] = [];
+  /** True during a unit of work, which schedules the next pass at its end if one is needed. */
+  #isWorking = false;
   readonly #outgoing: OutgoingMessages;
   #pending: TimerHandle | null = null;
   #flushInFlight: Promise<void> | null = null;
@@ -133,13 +134,13 @@ export class LogHost implements ReplicaHost<Replica> {
         random,
         logger: this.#logger.child({ group }),
       });
-      this.#replicas.set(group, replica);
+      this.#replicas.push(replica);
     }
     this.#saver = new Saver({
       store: this.#store,
       scheduler: this.#scheduler,
       idleMs: this.#timing.idleFlushMs,
-      groups: Array.from(this.#replicas.values(), ({ saves }) => saves),
+      groups: this.#replicas.map(({ saves }) => saves),
       isBlocked: () => this.#isSwitching,
       schedule: () => this.#schedulePass(),
       onSaved: () => {
@@ -155,11 +156,12 @@ export class LogHost implements ReplicaHost<Replica> {
       tickMs: this.#timing.tickMs,
       onTicks: (ticks) => {
         this.#guard(() => {
-          for (const replica of this.#replicas.values()) {
+          for (const replica of this.#replicas) {
             // Process the received messages first: they were sent before a late tick's time had passed.
             replica.advance({ isFlushing: this.#flushInFlight !== null });
             replica.tick(ticks);
           }
+          this.timeChanged();
         });
       },
     });
@@ -177,8 +179,8 @@ export class LogHost implements ReplicaHost<Replica> {
 
   /** Returns the replica of a group, which receives the messages of other nodes. */
   replica(group: number): Replica {
-    const replica = this.#replicas.get(group);
-    invariant(replica !== undefined, `this node has no replica of group ${group}`);
+    const replica = this.#replicas.find((one) => one.group === group);
+    invariant(replica !== undefined, () => `this node has no replica of group ${group}`);
     return replica;
   }
 
@@ -199,23 +201,26 @@ export class LogHost implements ReplicaHost<Replica> {
   // ------------------------------------------------------------------ for replicas
 
   get sendingSnapshots(): number {
-    return Array.from(this.#replicas.values()).reduce((sum, one) => sum + one.sendingSnapshots, 0);
+    return this.#replicas.reduce((sum, one) => sum + one.sendingSnapshots, 0);
   }
 
   schedule(replica: Replica): void {
-    if (this.#isClosed) return;
-    this.#dirty.add(replica);
-    this.#schedulePass();
+    replica.needsPass = true;
+    if (!this.#isWorking) this.#schedulePass();
   }
 
   proposed(replica: Replica): void {
-    this.schedule(replica);
+    // The end of a flush starts the next one.
     if (this.#flushInFlight !== null || this.#isEarlyFlushScheduled) return;
     if (!this.#flushBatches.isEnough(replica.waitingCommands) && this.#options.isGathered !== true)
-      return;
+      return this.#schedulePass();
     this.#isEarlyFlushScheduled = true;
     // Runs after the pending microtasks, so that concurrent proposals share one flush.
     queueMicrotask(this.#flushEarly);
+  }
+
+  timeChanged(): void {
+    this.#options.onTime?.();
   }
 
   forceSave(): void {
@@ -254,24 +259,22 @@ export class LogHost implements ReplicaHost<Replica> {
   /** An error here is a bug or corruption. The node stops, because its state is unknown. */
   #guard(work: () => void): void {
     if (this.#isClosed) return;
+    this.#isWorking = true;
     try {
       work();
       this.#outgoing.leave();
-      this.#options.onWorked?.();
     } catch (error) {
       this.fail(error);
     }
+    this.#isWorking = false;
+    for (const replica of this.#replicas) if (replica.needsPass) this.#schedulePass();
   }
 
   #passes(): void {
     const context = { isFlushing: this.#flushInFlight !== null };
-    const dirty = this.#dirty;
-    this.#dirty = new Set();
-    for (const replica of dirty) {
-      let isDone = false;
-      for (let count = 0; count < PASSES_MAX && !isDone; count += 1) isDone = replica.pass(context);
-      // Continue in the next event loop turn.
-      if (!isDone) this.schedule(replica);
+    for (const replica of this.#replicas) {
+      for (let count = 0; count < PASSES_MAX && replica.needsPass; count += 1)
+        replica.pass(context);
     }
   }
 
@@ -279,7 +282,8 @@ export class LogHost implements ReplicaHost<Replica> {
   #flushAppended(): void {
     if (this.#flushInFlight !== null) return;
     let isUrgent = false;
-    for (const replica of this.#dirty) {
+    for (const replica of this.#replicas) {
+      if (!replica.needsPass) continue;
       replica.advance({ isFlushing: false });
       isUrgent ||= replica.isUrgent;
     }
@@ -287,24 +291,18 @@ export class LogHost implements ReplicaHost<Replica> {
   }
 
   #maybeFlush(): void {
-    if (this.#flushInFlight !== null) return;
-    for (const replica of this.#replicas.values()) {
-      if (needsFlush(replica)) {
-        this.#flush();
-        return;
-      }
-    }
+    if (this.#flushInFlight === null && this.#replicas.some(needsFlush)) this.#flush();
   }
 
   #flush(): void {
-    const isSwitching = this.#some(({ hasSwitch }) => hasSwitch);
+    const isSwitching = this.#replicas.some(({ hasSwitch }) => hasSwitch);
     // Retried when the save completes.
     if (this.#saver.isBehind || (isSwitching && this.#saver.saving !== null)) return;
     this.#isSwitching = isSwitching;
     this.#flushBatches.flushed(this.#waitingCommands());
     const parts: GroupFlush[] = [];
     const works: { replica: Replica; work: FlushWork }[] = [];
-    for (const replica of this.#replicas.values()) {
+    for (const replica of this.#replicas) {
       const taken = replica.takeWork();
       if (taken === null) continue;
       parts.push(taken.flush);
@@ -333,16 +331,15 @@ export class LogHost implements ReplicaHost<Replica> {
       for (const { replica, work } of works) replica.written(work);
       // Start writing new proposals before the sinks get the results of this flush.
       for (const { replica } of works) replica.advance({ isFlushing: false });
-      const isUrgent = this.#some((replica) => replica.isUrgent);
+      const isUrgent = this.#replicas.some((replica) => replica.isUrgent);
       const isHeld = !isUrgent && this.#flushBatches.holdsBack(this.#waitingCommands());
       if (!isHeld) this.#maybeFlush();
       // Other nodes are waiting for these messages.
       this.#outgoing.leave();
       this.#passes();
       if (isHeld) this.#schedulePassLast();
-      for (const replica of this.#replicas.values()) {
-        if (needsFlush(replica)) this.schedule(replica);
-      }
+      else if (this.#flushInFlight === null && this.#replicas.some(needsFlush))
+        this.#schedulePass();
       this.#saver.maybeSave();
     });
   }
@@ -359,13 +356,8 @@ export class LogHost implements ReplicaHost<Replica> {
 
   #waitingCommands(): number {
     let commands = 0;
-    for (const replica of this.#replicas.values()) commands += replica.waitingCommands;
+    for (const replica of this.#replicas) commands += replica.waitingCommands;
     return commands;
-  }
-
-  #some(is: (replica: Replica) => boolean): boolean {
-    for (const replica of this.#replicas.values()) if (is(replica)) return true;
-    return false;
   }
 
   // ------------------------------------------------------------------ closing
@@ -374,7 +366,7 @@ export class LogHost implements ReplicaHost<Replica> {
     for (let writes = 0; writes < CLOSING_WRITES_MAX && !this.#isClosed; writes += 1) {
       await this.#waitForWrites();
       this.#guard(() => {
-        for (const replica of this.#replicas.values()) replica.state.want();
+        for (const replica of this.#replicas) replica.state.want();
         this.#passes();
         if (this.#flushInFlight === null) this.#flush();
         this.#saver.save();
@@ -401,8 +393,7 @@ export class LogHost implements ReplicaHost<Replica> {
     this.#flushBatches.close();
     if (this.#pending !== null) this.#scheduler.clearImmediate(this.#pending);
     this.#pending = null;
-    this.#dirty.clear();
-    for (const replica of this.#replicas.values()) {
+    for (const replica of this.#replicas) {
       try {
         replica.close(new RuntimeClosedError());
       } catch (error) {

@@ -7,7 +7,7 @@
  * Invariants: order per peer is kept. Only messages that the network may lose are dropped, and only if a sent one carries the same
  * information. None waits longer than {@link BUSY_HOLD_MS} while the process can run.
  */
-import type { Message } from "../raft/types.ts";
+import { type Message, NO_MESSAGES } from "../raft/types.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 /** How long a commit notification waits for entries that could carry it, in ms. */
@@ -28,7 +28,8 @@ export interface OutgoingMessagesOptions {
 /** Outgoing messages of all groups. */
 export class OutgoingMessages {
   readonly #options: OutgoingMessagesOptions;
-  #waiting = new Map<number, Message[]>();
+  readonly #waiting = new Map<number, readonly Message[]>();
+  #hasNew = false;
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
@@ -39,14 +40,14 @@ export class OutgoingMessages {
   /** Queues messages. They are sent by the next {@link leave}, or shortly after it. */
   add(group: number, messages: readonly Message[]): void {
     if (this.#isStopped || this.#options.send === undefined) return;
-    const waiting = this.#waiting.get(group);
-    if (waiting === undefined) this.#waiting.set(group, [...messages]);
-    else waiting.push(...messages);
+    const waiting = this.#waiting.get(group) ?? NO_MESSAGES;
+    this.#waiting.set(group, waiting.length === 0 ? messages : [...waiting, ...messages]);
+    this.#hasNew = true;
   }
 
   /** Sends the queued messages, except those of a group that has only commit notifications. */
   leave(): void {
-    if (this.#waiting.size > 0) this.#send(isCommitNotification);
+    if (this.#hasNew) this.#send(isCommitNotification);
   }
 
   /** Drops the queue and stops sending. Idempotent. */
@@ -61,29 +62,35 @@ export class OutgoingMessages {
     this.#timer = null;
   }
 
+  readonly #sendHeld = (): void => {
+    this.#timer = null;
+    this.#send(() => false);
+  };
+
   #send(isHeld: (message: Message) => boolean): void {
     const { send, flushSent, scheduler, isBusy } = this.#options;
-    const waiting = this.#waiting;
-    this.#waiting = new Map();
+    this.#hasNew = false;
     let hasSent = false;
-    for (const [group, messages] of waiting) {
-      const needed = dropSuperseded(messages);
-      const held = needed.every(isHeld) ? [...needed] : [];
-      if (held.length > 0) {
-        this.#waiting.set(group, held);
-        const holdMs = isBusy?.() === true ? BUSY_HOLD_MS : HOLD_MS;
-        this.#timer ??= scheduler.setTimeout(() => {
-          this.#timer = null;
-          this.#send(() => false);
-        }, holdMs);
+    let isHolding = false;
+    for (const [group, messages] of this.#waiting) {
+      if (messages.length === 0) continue;
+      if (messages.every(isHeld)) {
+        isHolding = true;
         continue;
       }
-      if (needed.length === 0) continue;
-      send?.(group, needed);
+      this.#waiting.set(group, NO_MESSAGES);
+      send?.(group, dropSuperseded(messages));
       hasSent = true;
     }
-    // A timer that outlived its notification would cut the wait of the next one short.
-    if (this.#waiting.size === 0) this.#disarm();
+    if (isHolding) {
+      this.#timer ??= scheduler.setTimeout(
+        this.#sendHeld,
+        isBusy?.() === true ? BUSY_HOLD_MS : HOLD_MS,
+      );
+    } else {
+      // A timer that outlived its notification would cut the wait of the next one short.
+      this.#disarm();
+    }
     if (hasSent) flushSent?.();
   }
 }

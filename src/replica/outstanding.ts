@@ -20,18 +20,18 @@ class WaitingList<T> {
 
   /** Removes and returns the values that wait for `index` or less. */
   takeThrough(index: number): readonly T[] {
-    let count = 0;
+    const values: T[] = [];
     for (const waiting of this.#waiting) {
       if (waiting.index > index) break;
-      count += 1;
+      values.push(waiting.value);
     }
-    if (count === 0) return [];
-    return this.#waiting.splice(0, count).map(({ value }) => value);
+    this.#waiting = this.#waiting.slice(values.length);
+    return values;
   }
 }
 
 /** Responses for the core, held until the sink has applied their entries. */
-export class OutstandingApplies extends WaitingList<readonly Message[]> {}
+export class OutstandingApplies extends WaitingList<Message> {}
 
 /** Callers of `flushed`. */
 export class FlushWaiters extends WaitingList<() => void> {

@@ -34,6 +34,7 @@ export interface ReadWaitersOptions {
   readonly group: number;
   readonly timing: Pick<Timing, "tickMs" | "heartbeatTicks" | "electionTicks" | "electionTicksMax">;
   readonly clock: Pick<Scheduler, "now" | "wallMs">;
+  readonly onLeaseChange: () => void;
 }
 
 /** More rounds than can start in one ms. */
@@ -67,13 +68,12 @@ export class ReadWaiters {
 
   constructor(options: ReadWaitersOptions) {
     this.#options = options;
-    this.lease = new LeaderLease({ ...options.timing, clock: options.clock });
+    this.lease = new LeaderLease({
+      ...options.timing,
+      clock: options.clock,
+      onChange: options.onLeaseChange,
+    });
     this.#nextRound = Math.max(1, Math.floor(options.clock.wallMs()) * ROUNDS_PER_MS);
-  }
-
-  /** Whether a new round is needed. */
-  get hasUnasked(): boolean {
-    return this.#wantsProbe || this.#queued.length > 0;
   }
 
   /** Adds a read to the next round, and resolves with its read index. */
@@ -87,7 +87,7 @@ export class ReadWaiters {
 
   /** Requests a read index from the core for all waiting reads. */
   request(node: RawNode): void {
-    if (!this.hasUnasked) return;
+    if (!this.#wantsProbe && this.#queued.length === 0) return;
     const context = this.#nextContext(node.hasCommittedOwn);
     if (node.readIndex(context) !== "ok") this.#requeue(context);
   }

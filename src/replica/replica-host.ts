@@ -39,6 +39,8 @@ export interface ReplicaHost<R> {
   schedule(replica: R): void;
   /** Called when a command waits for a flush. */
   proposed(replica: R): void;
+  /** Called when the leader lease has changed. */
+  timeChanged(): void;
   /** Requests a save even if none is due. */
   forceSave(): void;
   /** Sends messages to other peers of the group. */

@@ -5,7 +5,7 @@
  * A proposal on the leader waits for the next flush, which packs it, appends it in the core and writes it. The core gets the write's
  * response and commits the entry. The sink applies it, and a later save stores the state.
  *
- * Invariants: the core is never re-entered (`#exclusively`). Responses that acknowledge a write are sent only after it. Entries reach the
+ * Invariants: the core is never re-entered. Responses that acknowledge a write are sent only after it. Entries reach the
  * sink in index order, each once. A command is appended only in the term in which it was proposed.
  */
 
@@ -28,6 +28,7 @@ import {
   APPLY_THREAD,
   type Entry,
   type Message,
+  NO_MESSAGES,
   type Ready,
   type SoftState,
 } from "../raft/types.ts";
@@ -59,10 +60,12 @@ export class Replica implements ReplicatedLog {
   readonly saves: Saves;
   /** Progress of the state machine. */
   readonly state: AppliedState;
+  /** Set by the host when there is input, and left set by a pass after which work remains. */
+  needsPass = false;
   #node: RawNode | null = null;
   #sink: LogSink | null = null;
   #clock: LogClock;
-  #inbox: Message[] = [];
+  readonly #inbox: Message[] = [];
   readonly #outbox = new Outbox();
   readonly #confs: ConfHistory;
   readonly #deliveries: Deliveries;
@@ -77,7 +80,12 @@ export class Replica implements ReplicatedLog {
     this.#store = store;
     this.group = store.group;
     this.#proposals = new ProposalQueue({ entryBytesMax: limits.entryBytesMax });
-    this.#reads = new ReadWaiters({ group: store.group, timing, clock: options.scheduler });
+    this.#reads = new ReadWaiters({
+      group: store.group,
+      timing,
+      clock: options.scheduler,
+      onLeaseChange: () => options.host.timeChanged(),
+    });
     const { hardState, confState } = store.initialState();
     this.#work = new StorageWork({ hardState, confState });
     this.#term = hardState.term;
@@ -232,19 +240,14 @@ export class Replica implements ReplicatedLog {
 
   /** Steps the core as far as possible without the disk or the sink. Events for the sink wait for the next pass. */
   advance(context: { isFlushing: boolean }): void {
-    if (this.#node !== null) this.#exclusively(() => this.#step(context.isFlushing));
+    this.#step(context.isFlushing, null);
   }
 
-  /** Steps the core and delivers events to the sink. Returns false if work remains for a later pass. */
-  pass(context: { isFlushing: boolean }): boolean {
-    const node = this.#node;
-    const sink = this.#sink;
-    if (node === null || sink === null) return true;
-    this.#exclusively(() => {
-      this.#step(context.isFlushing);
-      if (!this.#outbox.isEmpty) sink.onEvents(this.#outbox.take());
-    });
-    return this.#inbox.length === 0 && !node.hasReady() && this.#outbox.isEmpty;
+  /** Steps the core and delivers events to the sink. */
+  pass(context: { isFlushing: boolean }): void {
+    this.needsPass = false;
+    this.#step(context.isFlushing, this.#sink);
+    this.needsPass ||= this.#hasWork;
   }
 
   /** Takes all pending work for a flush that starts now. Returns null if there is none. */
@@ -254,7 +257,7 @@ export class Replica implements ReplicatedLog {
     this.#append(node);
     if (this.#work.isEmpty) return null;
     const work = this.#work.take();
-    return { work, flush: { notifiedIndex: this.state.index, ...flushOf(this.group, work) } };
+    return { work, flush: flushOf(this.group, work, this.state.index) };
   }
 
   /** Called when the work of a flush is durable. */
@@ -288,7 +291,6 @@ export class Replica implements ReplicatedLog {
   /** Shortens the leader lease after a connection broke, because other nodes may consider this one dead. See leader-lease.ts. */
   doubtLease(): void {
     this.#reads.lease.doubt();
-    this.#options.host.schedule(this);
   }
 
   /** Returns the core's status; null if the stream is not open. */
@@ -306,19 +308,17 @@ export class Replica implements ReplicatedLog {
     return { commitIndex: commit, peers, snapshots: this.#snapshots.counts };
   }
 
-  #exclusively(work: () => void): void {
-    invariant(!this.#isWorking, "reentrant call into a replica");
-    this.#isWorking = true;
-    work();
-    // Not in a finally: after an exception the node stops, this replica must not be entered again.
-    this.#isWorking = false;
+  get #hasWork(): boolean {
+    if (this.#node === null) return false;
+    return this.#inbox.length > 0 || !this.#outbox.isEmpty || this.#node.hasReady();
   }
 
-  #step(isFlushing: boolean): void {
+  #step(isFlushing: boolean, sink: LogSink | null): void {
     const node = this.#node;
     if (node === null) return;
-    const inbox = this.#inbox;
-    this.#inbox = [];
+    invariant(!this.#isWorking, "reentrant call into a replica");
+    this.#isWorking = true;
+    const inbox = this.#inbox.length === 0 ? NO_MESSAGES : this.#inbox.splice(0);
     for (const message of inbox) node.step(message);
     this.#snapshots.report(node);
     this.#reads.request(node);
@@ -327,9 +327,12 @@ export class Replica implements ReplicatedLog {
       // The sink must apply the delivered entries before it gets more.
       if (!this.#deliveries.isAnswered) break;
     }
-    this.#snapshots.stepped(inbox);
+    if (inbox.length > 0) this.#snapshots.stepped(inbox);
     // Only while no flush is in flight: a response must not overtake the write that it acknowledges.
     if (!isFlushing) this.#route(this.#work.takeFreeResponses());
+    if (sink !== null && !this.#outbox.isEmpty) sink.onEvents(this.#outbox.take());
+    // Not in a finally: after an exception the node stops, this replica must not be entered again.
+    this.#isWorking = false;
   }
 
   /** Packs the waiting proposals into entries and appends them. */
@@ -344,6 +347,7 @@ export class Replica implements ReplicatedLog {
       return;
     }
     while (node.hasReady()) this.#handle(node, node.ready());
+    if (this.#hasWork) this.#options.host.schedule(this);
   }
 
   #handle(node: RawNode, ready: Ready): void {
@@ -404,6 +408,7 @@ export class Replica implements ReplicatedLog {
   }
 
   #route(messages: readonly Message[]): void {
+    if (messages.length === 0) return;
     const outgoing: Message[] = [];
     for (const message of messages) {
       if (message.to === this.#store.replicaId) this.#inbox.push(message);
@@ -411,7 +416,7 @@ export class Replica implements ReplicatedLog {
       else outgoing.push(message);
     }
     if (outgoing.length > 0) this.#options.host.send(this.group, outgoing);
-    if (messages.length > 0) this.#options.host.schedule(this);
+    if (outgoing.length < messages.length) this.#options.host.schedule(this);
   }
 }
 

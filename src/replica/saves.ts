@@ -132,7 +132,7 @@ export class Saver {
 
   /** Whether the database lags the journal so far that flushes must wait for the save in flight. */
   get isBehind(): boolean {
-    return this.#saving !== null && this.#some(({ isBehind }) => isBehind);
+    return this.#saving !== null && this.#options.groups.some(({ isBehind }) => isBehind);
   }
 
   /** Saves at the next opportunity, whether or not a save is due. */
@@ -143,8 +143,12 @@ export class Saver {
 
   /** Starts a save if one is due. Otherwise sets a timer for the pending writes. */
   maybeSave(): void {
-    if (this.#isForced || this.#some(({ isDue }) => isDue)) this.save();
-    else if (this.#some(({ isWaiting }) => isWaiting)) this.#armIdle();
+    if (this.#isForced) return this.save();
+    for (const saves of this.#options.groups) {
+      if (!saves.isWaiting) continue;
+      if (saves.isDue) return this.save();
+      this.#armIdle();
+    }
   }
 
   /** Starts a save of all pending writes, if that is possible now. */
@@ -193,9 +197,5 @@ export class Saver {
   #disarm(): void {
     if (this.#idleTimer !== null) this.#options.scheduler.clearTimeout(this.#idleTimer);
     this.#idleTimer = null;
-  }
-
-  #some(is: (saves: Saves) => boolean): boolean {
-    return this.#options.groups.some(is);
   }
 }

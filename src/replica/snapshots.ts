@@ -221,7 +221,7 @@ class SnapshotSender<R> {
   readonly #onReport: () => void;
   readonly #transfers = new Map<PeerId, Transfer>();
   readonly #holds = new Map<PeerId, Hold>();
-  #reports: SnapshotReport[] = [];
+  readonly #reports: SnapshotReport[] = [];
 
   /** `onReport` is called when {@link takeReports} has a new report. */
   constructor(options: ReplicaOptions<R>, onReport: () => void) {
@@ -273,9 +273,7 @@ class SnapshotSender<R> {
 
   /** Returns the outcomes since the last call. */
   takeReports(): readonly SnapshotReport[] {
-    const reports = this.#reports;
-    this.#reports = [];
-    return reports;
+    return this.#reports.splice(0);
   }
 
   /** Advances time. Aborts stalled transfers, and releases the log of peers that have caught up. */

@@ -30,9 +30,9 @@ export interface FlushWork {
 }
 
 /** The part of a flush that writes this work. */
-export function flushOf(group: number, work: FlushWork): GroupFlush {
+export function flushOf(group: number, work: FlushWork, notifiedIndex: number): GroupFlush {
   const { entries, hardState, installed } = work;
-  return { group, entries, hardState, installed: installed ?? undefined };
+  return { group, entries, hardState, installed: installed ?? undefined, notifiedIndex };
 }
 
 /** The part of a save that writes this state. */
@@ -115,7 +115,7 @@ export class StorageWork {
       const { term, vote, commit } = message;
       const known = this.#hardState ?? this.#written;
       if (term !== known.term || vote !== known.vote) this.#isUrgent = true;
-      invariant(commit >= known.commit, `commit ${commit} behind ${known.commit}`);
+      invariant(commit >= known.commit, () => `commit ${commit} behind ${known.commit}`);
       this.#hardState = { term, vote, commit };
     }
     const first = message.entries[0];
@@ -148,7 +148,7 @@ export class StorageWork {
     );
     invariant(
       appliedIndex >= state.appliedIndex,
-      `applied ${appliedIndex} behind ${state.appliedIndex}`,
+      () => `applied ${appliedIndex} behind ${state.appliedIndex}`,
     );
     state.appliedIndex = appliedIndex;
     state.confState = confState;

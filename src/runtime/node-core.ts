@@ -100,7 +100,7 @@ export type WorkflowSideOptions = Omit<
   | "journalFileBytes"
   | "tapLog"
   | "abortSignal"
-  | "onWorked"
+  | "onTime"
   | "onKeyUsage"
   | "isGathered"
   | "openRunQueue"

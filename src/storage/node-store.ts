@@ -157,7 +157,7 @@ export class NodeStore {
   /** Returns the store of a group listed in `groups`. */
   group(group: number): GroupStore {
     const found = this.#groups.get(group);
-    invariant(found !== undefined, `there is no group ${group} here`);
+    invariant(found !== undefined, () => `there is no group ${group} here`);
     return found;
   }
 
@@ -401,7 +401,7 @@ export class NodeStore {
   #storesOf(parts: readonly { readonly group: number }[]): GroupStore[] {
     const seen = new Set<number>();
     return parts.map(({ group }) => {
-      invariant(!seen.has(group), `group ${group} is named twice in a flush`);
+      invariant(!seen.has(group), () => `group ${group} is named twice in a flush`);
       seen.add(group);
       return this.group(group);
     });

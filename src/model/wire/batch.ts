@@ -27,8 +27,11 @@ export const BATCH_OVERHEAD_BYTES = 9;
 
 /** Encodes a batch. @throws {InvariantError} if the machine time is not a safe integer. */
 export function encodeBatch(machineTime: number, commands: readonly Uint8Array[]): Uint8Array {
-  invariant(Number.isSafeInteger(machineTime), `machine time ${machineTime} is not a safe integer`);
-  invariant(machineTime >= 0, `machine time ${machineTime} is negative`);
+  invariant(
+    Number.isSafeInteger(machineTime),
+    () => `machine time ${machineTime} is not a safe integer`,
+  );
+  invariant(machineTime >= 0, () => `machine time ${machineTime} is negative`);
   let size = 1 + varintSize(machineTime);
   for (const command of commands) size += 1 + varintSize(command.length) + command.length;
   const target = new Uint8Array(size);
@@ -40,7 +43,7 @@ export function encodeBatch(machineTime: number, commands: readonly Uint8Array[]
     target.set(command, at);
     at += command.length;
   }
-  invariant(at === size, `batch has ${at} bytes, expected ${size}`);
+  invariant(at === size, () => `batch has ${at} bytes, expected ${size}`);
   return target;
 }
 

@@ -73,8 +73,8 @@ export interface NodeHostOptions {
   readonly isGathered?: boolean | undefined;
   /** Measures how long this thread waits for a processor. @defaultValue it is assumed not to wait */
   readonly openRunQueue?: LogHostOptions["openRunQueue"];
-  /** Called after each pass of the log host. @defaultValue none */
-  readonly onWorked?: (() => void) | undefined;
+  /** Called at each tick, and when the leader lease has changed. @defaultValue none */
+  readonly onTime?: LogHostOptions["onTime"];
 }
 
 /** The Raft host of one node. */

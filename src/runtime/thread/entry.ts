@@ -96,7 +96,7 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
     releasing: () => Promise.resolve(),
     isGathered: true,
     openRunQueue,
-    onWorked: () => server?.refresh(),
+    onTime: () => server?.refresh(),
   });
   if (host.encryption !== null) channel.post("keyUsage", host.encryption.usage);
   const watch = new HostWatch({

@@ -58,9 +58,7 @@ export interface ThreadData {
   readonly cells: SharedArrayBuffer;
 }
 
-interface HostThreadOptions
-  extends HostDependencies,
-    Omit<ThreadData, "cells" | "dataDir"> {
+interface HostThreadOptions extends HostDependencies, Omit<ThreadData, "cells" | "dataDir"> {
   readonly directory: { readonly path: string };
   readonly logger: Logger;
   readonly discoveries: Discoveries | undefined;

@@ -68,7 +68,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   }),
   mutant("applies behind a snapshot that is not installed", "the state has no base", {
     file: "src/raft/raft-log.ts",
-    original: `if (this.#applyingPaused || this.#unstable.snapshot !== null) return false;`,
+    original: `if (this.#applyingPaused || this.unstable.snapshot !== null) return false;`,
     replacement: `if (this.#applyingPaused) return false;`,
   }),
 ];
