@@ -66,3 +66,15 @@ test("after a re-election the lease relies on promises again", () => {
   contact.answered(1000, 80);
   expect(contact.leftMs).toBe(80 * 15);
 });
+
+test("each change of the lease is reported at once, so that another thread never trusts a stale one", () => {
+  const seen: number[] = [];
+  const timing = { tickMs: 15, electionTicks: 8, electionTicksMax: 128 };
+  const onChange = (): void => void seen.push(lease.leftMs);
+  const lease = new LeaderLease({ ...timing, clock: { now: () => 1000 }, onChange });
+  lease.elected();
+  lease.answered(1000, 80);
+  lease.doubt();
+  lease.transferStarted();
+  expect(seen).toEqual([120, 1200, 120, 120]);
+});
