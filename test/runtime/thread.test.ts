@@ -502,12 +502,12 @@ describe("the host, served to the main thread", () => {
     const { server, scheduler, sent } = await openServer();
     for (const index of [1, 2, 3]) server.onEvents([commit(index)]);
     expect(sent()).toEqual([batch(commit(1))]);
-    await scheduler.run({ untilMs: scheduler.now() + 5 });
+    await scheduler.run({ untilMs: scheduler.now() + 20 });
     expect(sent()).toEqual([batch(commit(2), commit(3))]);
     server.onEvents([commit(4)]);
     server.onEvents([known(4)]);
     expect(sent()).toEqual([batch(commit(4), known(4))]);
-    await scheduler.run({ untilMs: scheduler.now() + 5 });
+    await scheduler.run({ untilMs: scheduler.now() + 20 });
     expect(sent()).toEqual([]);
   });
 

@@ -37,7 +37,7 @@ interface ThreadServerOptions {
 }
 
 /** Minimum time between two deliveries of commits to a follower that serves no calls, in ms. */
-const FOLLOWER_BATCH_MS = 5;
+const FOLLOWER_BATCH_MS = 20;
 /** How long after a call a follower gets each commit at once, in ms. */
 const AFTER_CALL_MS = 250;
 
