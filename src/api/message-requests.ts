@@ -60,14 +60,11 @@ export function messageInput(
 ): Uint8Array {
   assertWellFormed(name, `${call}: name`);
   const field = `input of ${call} ${JSON.stringify(name)}`;
-  return encodeChecked(onlyInput(args, field), { field, limitBytes }).payload;
-}
-
-/** Returns the input of a query or an update. @throws {InvalidArgumentError} if there are several. */
-export function onlyInput(inputs: readonly unknown[], field: string): unknown {
-  if (inputs.length <= 1) return inputs[0];
-  const expected = "one value at most; put several into an object";
-  throw new InvalidArgumentError({ field, expected, found: `${inputs.length} values` });
+  if (args.length > 1) {
+    const expected = "one value at most; put several into an object";
+    throw new InvalidArgumentError({ field, expected, found: `${args.length} values` });
+  }
+  return encodeChecked(args[0], { field, limitBytes }).payload;
 }
 
 /**

@@ -231,7 +231,7 @@ export class Machine {
     return findTargetRun(this.#source, meant);
   }
 
-  /** Returns the newest run of a workflow id that is still stored, or undefined. Reads the state. */
+  /** Returns the newest run that remains of an id whose newest was deleted. Reads the state. */
   remainingRun(workflowId: string): RunView | undefined {
     return findRemainingRun(this.#source, workflowId);
   }

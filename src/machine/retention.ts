@@ -282,6 +282,9 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
     changes.remove(endedKey(run, record));
     changes.put(endedKey(run, expired), NO_VALUE);
     changes.putReadable(runKey(run), encodeRunRecord(expired));
+    const head = readHead(changes, run.workflowId);
+    if (head.runNumber === run.runNumber)
+      changes.putReadable(headKey(run.workflowId), encodeHead({ ...head, isNewestDeleted: true }));
     retireHeld({ ...command, requestIds: command.held }, changes);
     const { firstSeq: fromSeq } = record;
     const part = { ...command, fromSeq, throughSeq: fromSeq + DELETE_ROWS_MAX - 1 };

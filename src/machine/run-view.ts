@@ -87,9 +87,10 @@ export function readHead(source: RunSource, workflowId: string): WorkflowHead {
 /** Number of missing runs that `findRemainingRun` passes over. */
 const MISSING_RUNS_MAX = 1000;
 
-/** Returns the newest run of a workflow id that is still stored; undefined if there is none. */
+/** Returns the newest run that remains of an id whose newest was deleted; otherwise undefined. */
 export function findRemainingRun(source: RunSource, workflowId: string): RunView | undefined {
-  const { runNumber } = readHead(source, workflowId);
+  const { runNumber, isNewestDeleted = false } = readHead(source, workflowId);
+  if (!isNewestDeleted) return undefined;
   for (let number = runNumber; number > Math.max(0, runNumber - MISSING_RUNS_MAX); number -= 1) {
     const run = findRun(source, workflowId, number);
     if (run !== undefined) return run;

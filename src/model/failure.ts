@@ -90,9 +90,18 @@ export function matchesError(
   error: unknown,
   kind: string | (abstract new (...args: never[]) => Error),
 ): error is Error {
+  return someCause(error, (one) => isOfKind(one, kind));
+}
+
+/** True if an error or one of its causes has this code. */
+export function hasCode(error: unknown, code: string): boolean {
+  return someCause(error, (one) => read(one, "code") === code);
+}
+
+function someCause(error: unknown, matches: (error: object) => boolean): boolean {
   let current = error;
   for (let depth = 0; depth <= MATCH_DEPTH_MAX && isObject(current); depth += 1) {
-    if (isOfKind(current, kind)) return true;
+    if (matches(current)) return true;
     current = read(current, "cause");
   }
   return false;

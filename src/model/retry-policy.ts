@@ -2,15 +2,10 @@
  * Retry policies: how often and when a failed step is retried. The decision is made once and recorded as a command; it is never
  * recomputed.
  */
-import {
-  InvalidArgumentError,
-  NonRetryableError,
-  RaftworkError,
-  type RaftworkErrorOptions,
-} from "../errors/index.ts";
+import { InvalidArgumentError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { Random } from "../util/random.ts";
-import { errorOf, failureOf, isInstance, matchesError } from "./failure.ts";
+import { errorOf, failureOf, hasCode, isInstance, matchesError } from "./failure.ts";
 
 /** How a step is retried. */
 export interface RetryPolicy {
@@ -173,7 +168,9 @@ function refusalOf(
   attempt: number,
   error: unknown,
 ): RetryDecision | null {
-  for (const kind of [NonRetryableError, ...policy.nonRetryableErrors]) {
+  // Not by name: an application may have its own class named NonRetryableError.
+  if (hasCode(error, "ERR_NON_RETRYABLE")) return fail("nonRetryableErrors");
+  for (const kind of policy.nonRetryableErrors) {
     if (matchesError(error, kind)) return fail("nonRetryableErrors");
   }
   // After the last attempt, `shouldRetry` could change only the reason.

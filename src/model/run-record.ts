@@ -120,6 +120,8 @@ export interface WorkflowHead {
   readonly chainFrom?: number | undefined;
   /** Machine time at which that run was started. @defaultValue unknown */
   readonly chainStartedAt?: number | undefined;
+  /** True if a call, not retention, has deleted the newest run. @defaultValue false */
+  readonly isNewestDeleted?: true | undefined;
 }
 
 /** The state machine's clock and counters. */
@@ -284,6 +286,7 @@ export function encodeHead(head: WorkflowHead): Uint8Array {
     runsKept,
     chainFrom: chainFrom ?? null,
     chainStartedAt: chainStartedAt ?? null,
+    isNewestDeleted: head.isNewestDeleted ?? null,
   }).finish(UNTIL_SAVED);
 }
 
@@ -297,6 +300,7 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
     runsKept: uint64(wire.runsKept, "WorkflowHead.runsKept"),
     ...(chainFrom === null ? null : { chainFrom }),
     ...(chainStartedAt === null ? null : { chainStartedAt }),
+    ...(wire.isNewestDeleted ? { isNewestDeleted: true } : null),
   };
 }
 

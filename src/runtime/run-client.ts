@@ -29,7 +29,7 @@ import type {
 } from "../api/description.ts";
 import { collectMetadata, type Interceptor } from "../api/interceptors.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
-import { onlyInput, type SignalInput, signalRequest } from "../api/message-requests.ts";
+import { type SignalInput, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -198,14 +198,13 @@ export class RunClient implements WorkflowClient {
     start: StartWithUpdate<InputOf<W>>,
     ...update: [name: K, ...input: InputOfFn<FnNamed<UpdatesOf<W>, K>>]
   ): Promise<AnswerOfFn<FnNamed<UpdatesOf<W>, K>>> {
-    const [name, ...inputs] = update;
+    const [name, input] = update;
     assertWellFormed(name, "updateWithStart: name");
     if ((start as Partial<typeof start> | undefined)?.workflowId === undefined) {
       const expected = "a workflowId, which identifies the run";
       const found = describeValue(start);
       throw new InvalidArgumentError({ field: "updateWithStart: start", expected, found });
     }
-    const input = onlyInput(inputs, `input of update ${JSON.stringify(name)}`);
     const { input: startInput, updateId, ...options } = start;
     if (updateId !== undefined) assertWellFormed(updateId, "updateWithStart.updateId");
     const { callTimeout, abortSignal } = options;

@@ -270,3 +270,15 @@ test.each([
   const odd = { name: "odd", version: 1, onFailure: onFailure as typeof report };
   expect(() => defineWorkflow(odd, async () => {})).toThrow(/defineWorkflow.onFailure/);
 });
+
+test("an application's own class named NonRetryableError is retried", async () => {
+  const { NonRetryableError: Own } = { NonRetryableError: class extends Error {} };
+  const own = defineWorkflow({ name: "own", version: 1 }, async (ctx) =>
+    ctx.step("call", ({ attempt }) => {
+      if (attempt === 1) throw Object.assign(new Own("busy"), { name: Own.name });
+      return attempt;
+    }),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [own] });
+  expect(await runtime.runWorkflow(own)).toBe(2);
+});

@@ -73,3 +73,19 @@ test.each(["startChild", "startWorkflow"] as const)(
     expect(await run.waitForCompletion()).toEqual(["sent", "sent"]);
   },
 );
+
+test("an id whose newest run has expired does not mean an earlier one", async () => {
+  const versions = (["forever", "1m"] as const).map((retention, at) =>
+    defineWorkflow({ name: "kept", version: at + 1, retention }, async () => at),
+  );
+  await using runtime = await TestRuntime.open({ workflows: versions });
+  for (const workflow of versions)
+    await runtime.runWorkflow(workflow, undefined, { workflowId: "k", ifClosed: "startNew" });
+  for (let minute = 0; minute < 10; minute += 1) await runtime.sleep("1m");
+  await expect(runtime.getRun("k").describe()).rejects.toMatchObject({
+    name: "WorkflowNotFoundError",
+  });
+  expect(await runtime.getRun("k", { runNumber: 1 }).waitForCompletion()).toBe(0);
+  await runtime.getRun("k").delete();
+  expect(await runtime.countRuns({})).toBe(0);
+});

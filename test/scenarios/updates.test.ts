@@ -226,11 +226,8 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await runtime.getRun(hall, "hall").query("guests")).toEqual(["Ada"]);
   });
 
-  test("update-with-start refuses a second input and an invalid updateId before it starts a run", async () => {
+  test("update-with-start refuses an invalid updateId before it starts a run, and ignores a second input", async () => {
     await using runtime = await openIn(mode, [hall]);
-    const inputs = ["Ada", { updateId: "a" }] as unknown as [string];
-    const surplus = runtime.updateWithStart(hall, { workflowId: "hall" }, "book", ...inputs);
-    expect((await errorOf(surplus)).message).toContain("one value at most");
     const empty = runtime.updateWithStart(
       hall,
       { workflowId: "hall", updateId: "" },
@@ -239,6 +236,8 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     );
     expect(await errorOf(empty)).toMatchObject({ field: "updateWithStart.updateId" });
     expect(await runtime.countRuns()).toBe(0);
+    const inputs = ["Ada", "surplus"] as unknown as [string];
+    expect(await runtime.updateWithStart(hall, { workflowId: "hall" }, "book", ...inputs)).toBe(1);
   });
 
   test("scenario 83: a run that updates itself from a step sees the change", async () => {

@@ -75,7 +75,7 @@ export function startAnswer(
 }
 
 /**
- * Returns the run that a call targets. Without a run number, it is the newest that is still stored.
+ * Returns the run that a call targets. Without a run number, it is the newest that no call has deleted.
  * @throws {WorkflowNotFoundError}
  * @throws {WorkflowIdConflictError} when it belongs to another workflow than the caller named.
  */
