@@ -1,12 +1,12 @@
 /** `raftwork backup`, `restore` and `check`. */
 import { stat } from "node:fs/promises";
-import { createInterface } from "node:readline";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import type { BackupInfo } from "../storage/backup-file.ts";
 import { byteText } from "../util/byte-text.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { confirm } from "./confirm.ts";
 import type { ConfigFlags } from "./main.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
@@ -43,12 +43,13 @@ export async function restore(
   const info = await backups.restore(file, options, async (found, { database, ...to }) => {
     target = database === undefined ? { dataDir: to.dataDir, nodeId: to.nodeId } : { database };
     if (flags.yes === true) return;
-    await confirm([
+    await confirm("restored", [
       ...summary(found),
       database === undefined
         ? `This creates node ${to.nodeId} of a new cluster in ${to.dataDir}.`
         : `This creates a new cluster in the database ${database}.`,
       "Once you release it, steps that ended after the backup run again, with the same idempotency keys.",
+      "Is the old cluster stopped?",
     ]);
   });
   const restored =
@@ -88,21 +89,6 @@ function summary({ clusterId, time, workflows }: BackupInfo): string[] {
     `Backup of cluster ${clusterId} at ${new Date(time).toISOString()}.`,
     `Running runs: ${runs.join(", ") || "none"}.`,
   ];
-}
-
-/** @throws {CommandError} unless the user answers yes. */
-async function confirm(lines: readonly string[]): Promise<void> {
-  const question = "Is the old cluster stopped? [y/N] ";
-  process.stderr.write([...lines.map(asTerminalText), question].join("\n"));
-  const input = createInterface({ input: process.stdin });
-  const answer = await input[Symbol.asyncIterator]().next();
-  input.close();
-  if (answer.done === true) {
-    throw new CommandError("\nNo answer, so nothing was restored. Scripts pass --yes.", EXIT.usage);
-  }
-  if (!/^y(es)?$/i.test(answer.value.trim())) {
-    throw new CommandError("Nothing was restored.", EXIT.failed);
-  }
 }
 
 function write({ json }: OutputFlags, result: object, lines: readonly string[]): void {

@@ -12,6 +12,7 @@ import {
 } from "../view/causes.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { confirm } from "./confirm.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, writeLines } from "./screen.ts";
 import { oneLine, tableLines } from "./table.ts";
@@ -80,12 +81,17 @@ export async function repairCause(
   action: BulkAnswer["do"],
   flags: ServerFlags &
     OutputFlags &
-    Pick<BulkRequest, "children" | "reason"> & { readonly cause: string },
+    Pick<BulkRequest, "children" | "reason"> & {
+      readonly cause: string;
+      readonly yes?: boolean | undefined;
+    },
 ): Promise<void> {
   const { cause, children, reason } = flags;
   const client = await ApiClient.open(flags);
+  const confirmed =
+    action === "delete" && !flags.yes ? await confirmDelete(client, cause) : undefined;
   let bulk = await client.request<BulkAnswer>("/bulk", {
-    body: { filter: { cause }, do: action, children, reason },
+    body: { filter: { cause }, do: action, children, reason, confirmed },
   });
   if (bulk.matched === 0) {
     throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);
@@ -106,6 +112,19 @@ export async function repairCause(
   }
   writeLines(flags.json ? jsonLines([bulk]) : [oneLine(bulkLine(bulk))]);
   if (bulk.refused > 0 || bulk.done === 0) process.exitCode = EXIT.refused;
+}
+
+/** Returns the runs that the user has agreed to delete: none if the cause is not listed. */
+async function confirmDelete(client: ApiClient, id: string): Promise<BulkRequest["confirmed"]> {
+  const { causes: all } = await client.request<CausesAnswer>("/causes");
+  const cause = all.find((one) => one.id === id);
+  if (cause === undefined) return { count: 0, lastFailedAt: null };
+  const { count, lastFailedAt } = cause;
+  await confirm("deleted", [
+    oneLine(`${causePlace(cause)}: ${causeTitle(cause)}`),
+    `Delete ${count === 1 ? "1 run" : `${count} runs`}, and all earlier runs of each id?`,
+  ]);
+  return { count, lastFailedAt };
 }
 
 function summary(all: readonly CauseAnswer[]): string {

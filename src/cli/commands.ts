@@ -300,6 +300,7 @@ function addChanges(raftwork: Command): void {
     if (what === "delete") {
       const children = new Option("--children", "delete their children too, at any depth");
       command.addOption(children.conflicts("cause"));
+      command.option("-y, --yes", "with --cause, do not ask for confirmation");
     } else if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
     command
       .option("-q, --quiet", "print ids only")

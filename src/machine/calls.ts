@@ -61,14 +61,15 @@ type Answer = Pick<CallResult, "outcome" | "runNumber" | "status">;
 
 function executeCall(entry: Entry<CallCommand>, changes: BatchChanges): Answer {
   const { workflowId, workflowName } = entry.command;
-  const found = findRun(changes, workflowId, targetRunNumber(changes, entry.command));
+  const { command } = entry;
+  const named = findRun(changes, workflowId, targetRunNumber(changes, command));
+  const isLink = command.type === "PromiseSettled" && named?.status !== "running";
+  const run = isLink ? linkedFork(command, changes) : changes.runs.get(workflowId);
+  const found = named ?? (isLink && run ? findRun(changes, workflowId, run.runNumber) : undefined);
   if (found === undefined) return { outcome: "notFound", runNumber: 0, status: null };
   if (workflowName !== undefined && workflowName !== found.workflowName) {
     return { outcome: "otherWorkflow", runNumber: found.runNumber, status: null };
   }
-  const { command } = entry;
-  const isLink = command.type === "PromiseSettled" && found.status !== "running";
-  const run = isLink ? linkedFork(command, changes) : changes.runs.get(workflowId);
   if (run === undefined || (run.runNumber !== found.runNumber && !isLink)) {
     return { outcome: "closed", runNumber: found.runNumber, status: found.status };
   }
@@ -145,7 +146,7 @@ function terminate(
   return "done";
 }
 
-/** Returns the active fork whose promise is settled by a link of an ended run; undefined if there is none. */
+/** Returns the active fork whose promise is settled by a link of an ended or deleted run; undefined if there is none. */
 function linkedFork(
   { workflowId, runNumber, key }: PromiseSettled,
   changes: BatchChanges,

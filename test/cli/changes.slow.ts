@@ -158,11 +158,17 @@ test("runs are dismissed and deleted, by id and by cause", async () => {
   const fail = (page: number) =>
     served.runtime.runWorkflow(print, page, { workflowId: `p-${page}` });
   await Promise.allSettled([1, 2, 3].map(fail));
-  const cause = "$(raftwork causes | tail -1 | cut -d' ' -f1)";
+  const cause = "$(raftwork causes 2>/dev/null | tail -1 | cut -d' ' -f1)";
   expect(await shell.run("raftwork dismiss p-1 --reason torn")).toBe("p-1  dismissed\n");
   expect(await shell.run("raftwork describe p-1")).toContain(", dismissed: torn\n");
   expect(await shell.run("raftwork delete p-2 --children")).toBe("p-2  deleted\n");
-  expect(await shell.run(`raftwork delete --cause ${cause}`)).toBe("Deleted 1 run\n");
+  const refused = (answer: string) =>
+    shell.run(`printf '${answer}' | raftwork delete --cause ${cause} 2>&1; echo "exit $?"`);
+  expect(await refused("")).toContain("nothing was deleted. Scripts pass --yes.\nexit 2\n");
+  expect(await refused("n")).toContain("Delete 1 run, and all earlier runs of each id? [y/N] Noth");
+  expect(await refused("y")).toContain("Deleted 1 run\nexit 0\n");
+  await fail(4).catch(() => {});
+  expect(await shell.run(`raftwork delete --cause ${cause} --yes`)).toBe("Deleted 1 run\n");
   expect(await shell.run("raftwork list -q")).toBe("p-1\n");
 });
 

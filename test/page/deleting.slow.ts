@@ -8,7 +8,11 @@ const parse = defineWorkflow({ name: "parse_file", version: 1 }, async () => {
   throw new Error("not a PDF");
 });
 const folder = defineWorkflow({ name: "folder", version: 1 }, async (ctx) => ctx.runChild(parse));
-const shop = useShop([parse, folder]);
+const notify = defineWorkflow({ name: "notify_owner", version: 1 }, async () => {});
+const card = defineWorkflow({ name: "card", version: 1, onFailure: notify }, async () => {
+  throw new Error("declined");
+});
+const shop = useShop([parse, folder, notify, card]);
 
 async function failFiles(prefix: string): Promise<void> {
   const fail = (_: unknown, at: number) =>
@@ -51,25 +55,35 @@ task(
   },
 );
 
-async function failFolder(): Promise<string> {
-  await shop.runtime.runWorkflow(folder, undefined, { workflowId: "mira" }).catch(() => {});
+async function failWith(workflow: { readonly name: string }): Promise<string> {
+  const { runtime } = shop;
+  const before = await runtime.countRuns({});
+  await runtime.runWorkflow(workflow.name, undefined, { workflowId: "mira" }).catch(() => {});
+  await expect.poll(() => runtime.countRuns({})).toBe(before + 2);
+  await expect
+    .poll(() => runtime.countRuns({ workflowName: notify.name, status: "running" }))
+    .toBe(0);
   return "?run=mira";
 }
 
-task(
-  shop,
-  "erase a run with its child",
-  { clicks: 4, deletes: true, prepare: failFolder },
-  async (user) => {
-    const { page, click, paste } = user;
-    const before = await shop.runtime.countRuns({});
-    await click(page.getByRole("button", { name: "More actions" }));
-    await click(page.getByRole("button", { name: "Delete", exact: true }));
-    await paste(page.getByLabel("Type the workflow id"), "mira");
-    await click(page.getByLabel("Also delete its children"), "Space");
-    await user.checkAccess();
-    await click(page.getByRole("dialog").getByRole("button", { name: "Delete" }));
-    await page.getByText("This run has been deleted.").waitFor();
-    expect(await shop.runtime.countRuns({})).toBe(before - 2);
-  },
-);
+for (const [relative, workflow] of [
+  ["child", folder],
+  ["onFailure run", card],
+] as const)
+  task(
+    shop,
+    `erase a run with its ${relative}`,
+    { clicks: 4, deletes: true, prepare: () => failWith(workflow) },
+    async (user) => {
+      const { page, click, paste } = user;
+      const before = await shop.runtime.countRuns({});
+      await click(page.getByRole("button", { name: "More actions" }));
+      await click(page.getByRole("button", { name: "Delete", exact: true }));
+      await paste(page.getByLabel("Type the workflow id"), "mira");
+      await click(page.getByLabel("Also delete its children"), "Space");
+      await user.checkAccess();
+      await click(page.getByRole("dialog").getByRole("button", { name: "Delete" }));
+      await page.getByText("This run has been deleted.").waitFor();
+      expect(await shop.runtime.countRuns({})).toBe(before - 2);
+    },
+  );

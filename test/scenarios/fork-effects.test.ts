@@ -10,6 +10,7 @@ import {
   type WorkflowContext,
 } from "raftwork";
 import { expect } from "vitest";
+import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
 import { describeModes, MODES, type Mode, openIn, type ScenarioRuntime } from "./modes.ts";
 
@@ -452,6 +453,63 @@ describeModes(MODES, (mode, test) => {
       });
       await other.terminate();
     }
+  });
+
+  for (const way of ["call", "workflow"])
+    test(`fork: a link outlives its deleted run, with its schema, by ${way}`, async () => {
+      const links: string[] = [];
+      const workflow = flow(async (ctx) => {
+        const { id, value } = ctx.promise("approval", { schema: z.string() });
+        await ctx.step("ask", () => void links.push(id));
+        return value;
+      });
+      const approver = defineWorkflow(
+        { name: "approver", version: 1 },
+        async (ctx, [id, value]: [string, unknown]) =>
+          ctx.resolvePromise(id, value).catch((error: { code: string }) => error.code),
+      );
+      await using runtime = await started(mode, workflow, approver);
+      const settle = (id: string, value: unknown): Promise<unknown> =>
+        way === "workflow"
+          ? runtime.runWorkflow(approver, [id, value])
+          : runtime.resolvePromise(id, value).catch((error: { code: string }) => error.code);
+      await runtime.sleep("1m");
+      const [link = ""] = links;
+      await runtime.getRun("w").terminate();
+      await (await runtime.getRun("w").fork()).terminate();
+      const fork = await runtime.getRun("w").fork();
+      for (const runNumber of [1, 2]) await runtime.getRun("w", { runNumber }).delete();
+      await runtime.restart();
+      const forged = `rwp_${link[4] === "A" ? "B" : "A"}${link.slice(5)}`;
+      expect(await settle(forged, "no")).toBe("ERR_PROMISE_NOT_FOUND");
+      expect(await settle(link, 5)).toBe("ERR_VALIDATION_FAILED");
+      expect(await settle(link, "yes")).toBeUndefined();
+      expect(await fork.waitForCompletion()).toBe("yes");
+    });
+
+  test("fork: a link of a deleted run waits for the schema that must check it", async () => {
+    const ledger = new Ledger("ship");
+    const links: string[] = [];
+    const workflow = flow((ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("charge", ledger.step("charge"), { compensate: ledger.undo("refund") });
+        await saga.sleep("1h");
+        const { id, value } = saga.promise("approval", { schema: z.string() });
+        await saga.step("ask", () => void links.push(id));
+        await saga.step("ship", ledger.step("ship"), ONCE);
+        return value;
+      }),
+    );
+    await using runtime = await started(mode, workflow);
+    await errorOf(runtime.getRun("w").waitForCompletion());
+    ledger.broken.clear();
+    const fork = await runtime.getRun("w").fork();
+    await runtime.getRun("w", { runNumber: 1 }).delete();
+    const [link = ""] = links;
+    expect((await errorOf(runtime.resolvePromise(link, 5))).code).toBe("ERR_PROMISE_NOT_FOUND");
+    await runtime.sleep("2h");
+    await runtime.resolvePromise(link, "yes");
+    expect(await fork.waitForCompletion()).toBe("yes");
   });
 
   test("fork: keeps a settlement that came after the fork point", async () => {

@@ -258,6 +258,14 @@ test("all runs of a cause are dismissed or, by an administrator, deleted and aud
   );
 });
 
+test("deleting a cause deletes the earlier runs of its ids", async () => {
+  await using served = await openServed(WORKFLOWS);
+  await fail(served, ["lost 1"]);
+  await fail(served, ["torn 1", "torn 2"]);
+  await expect.poll(await repair(served, "delete")).toMatchObject({ isOver: true, done: 2 });
+  expect(await served.runtime.countRuns({})).toBe(0);
+});
+
 test("a bulk operation is refused if its cause has runs that were not confirmed", async () => {
   await using served = await openServed(WORKFLOWS);
   await fail(served, ["torn 1", "torn 2"]);

@@ -174,6 +174,7 @@ function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog
   // Another run may take the id while the dialog is open.
   const run = useSignal(current).value;
   const { workflowId, runNumber } = run;
+  const hasOthers = runNumber > 1 || !run.isNewest;
   const startedBefore = (run.isNewest ? run.startedAt : run.asOf.time) + 1;
   const submit = async (form: FormData): Promise<void> => {
     const params = { run: form.has("all") ? null : runNumber };
@@ -191,16 +192,16 @@ function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog
     >
       <p>{ACTION_LABELS.delete.text}</p>
       <ConfirmId workflowId={workflowId} />
-      {(runNumber > 1 || !run.isNewest) && (
+      {hasOthers && (
         <label class="check">
           <input type="checkbox" name="all" />
           Also delete all other runs with this id
         </label>
       )}
-      {run.childCount > 0 && (
+      {(run.childCount > 0 || hasOthers || run.status !== "completed") && (
         <label class="check">
           <input type="checkbox" name="children" />
-          Also delete its children, and theirs
+          Also delete its children, theirs, and onFailure runs
         </label>
       )}
     </Dialog>

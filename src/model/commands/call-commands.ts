@@ -114,6 +114,8 @@ export interface ForkInheritance {
   readonly startedBefore: number;
   /** Numbers of the runs of its workflow id whose links settle its promises. */
   readonly linkedRuns: readonly number[];
+  /** Their run ids, which prove a link after its run is deleted. */
+  readonly linkedIds: readonly Uint8Array[];
   /** Keys of the promises whose links were used in those runs. */
   readonly spentLinks: readonly string[];
   /** Whether it forks its failed and terminated children. */
@@ -400,6 +402,7 @@ function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkIn
     interrupted: (wire.interrupted ?? []).map((key) => keyFromWire(key, field)),
     startedBefore: uint64(wire.startedBefore, field),
     linkedRuns: (wire.linkedRuns ?? []).map((runNumber) => uint64(runNumber, field)),
+    linkedIds: (wire.linkedIds ?? []).map((runId) => id(runId, field)),
     spentLinks: (wire.spentLinks ?? []).map((key) => keyFromWire(key, field)),
     resumesChildren: flag(wire.resumesChildren, field),
     isFirst: flag(wire.isFirst, field),

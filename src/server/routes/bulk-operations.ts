@@ -124,7 +124,9 @@ export class BulkOperation {
         await run.retry();
         // A retry adds one event. A run that is blocked again adds none.
         this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
-      } else await (action === "dismiss" ? run.dismiss({ reason }) : run.delete());
+      } else if (action === "dismiss") await run.dismiss({ reason });
+      // A run that needs attention is the newest of its id.
+      else await client.runAt({ workflowId, runNumber: null }).delete();
       this.#counts.done += 1;
       call.auditRun(workflowId, OUTCOMES[action]);
     } catch (error) {

@@ -63,7 +63,11 @@ import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
-import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/context/promises.ts";
+import {
+  isPromiseRetained,
+  type NamedPromise,
+  parsePromiseId,
+} from "../execution/context/promises.ts";
 import { firstSignal, signalRequestId } from "../execution/context/send-ids.ts";
 import type { Registry } from "../execution/registry.ts";
 import { activeTracing, type Tracing } from "../execution/tracing.ts";
@@ -673,8 +677,8 @@ async function settlePromise(
   const promise = parsePromiseId(promiseId, "the id of the promise");
   const from = scheduler.now();
   // This node may not know the run yet.
-  if (!isPromiseRetained(promise, applyLoop.machine)) await caughtUp();
-  if (!isPromiseRetained(promise, applyLoop.machine)) throw new PromiseNotFoundError();
+  if (!isPromiseRetained(promise, applyLoop.overlay)) await caughtUp();
+  if (!isPromiseRetained(promise, applyLoop.overlay)) throw new PromiseNotFoundError();
   const outcome = promise.hasSchema ? await check(promise, sent) : sent;
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
@@ -728,12 +732,6 @@ function describedQueue(
 /** Derives the request id of an update. Names have no control characters, so it cannot collide with a signal's. */
 function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
   return signalRequestId(`\u0000${name}\u0000${updateId}`);
-}
-
-/** True if the run that made a promise is still retained, whether or not it has ended. */
-function isPromiseRetained(promise: NamedPromise, machine: Machine): boolean {
-  const run = machine.findRun(promise.workflowId, promise.runNumber);
-  return run !== undefined && isMadeBy(promise, run.runId);
 }
 
 // Calls are encoded for the command level that all members support. Newer fields are left out where the call works without them.

@@ -392,6 +392,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
   const undoing = new Set(Array.from(carried, compensatedSaga));
   const links = {
     linkedRuns: isLinked ? [...(before?.linkedRuns ?? []), run.runNumber] : [],
+    linkedIds: isLinked ? [...(before?.linkedIds ?? []), run.runId] : [],
     spentLinks: isLinked
       ? [...(before?.spentLinks ?? []), ...settled.filter((key) => !carried.has(key))]
       : [],

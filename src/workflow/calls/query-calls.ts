@@ -8,6 +8,7 @@ import { messageSchema } from "../../api/messages.ts";
 import type { QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
 import { type StandardSchemaV1, withValidated } from "../../api/standard-schema.ts";
 import {
+  PromiseNotFoundError,
   QueryFailedError,
   UpdateRefusedError,
   WorkflowNotFoundError,
@@ -130,9 +131,13 @@ export class QueryCalls {
     const { applyLoop } = this.#options;
     await applyLoop.caughtUp();
     const { workflowId, runNumber, key } = promise;
-    const input = encodePayload([key, outcome.payload], { field: "value", limitBytes: Infinity });
-    const run = foundRun(applyLoop.machine, { workflowId, runNumber });
+    // The link of a deleted run is checked by its fork.
+    const maker = applyLoop.machine.findRun(workflowId, runNumber);
+    const sent = [key, outcome.payload, maker === undefined];
+    const input = encodePayload(sent, { field: "value", limitBytes: Infinity });
+    const run = maker ?? foundRun(applyLoop.machine, { workflowId, runNumber: null });
     const payload = await this.queryRun(run, { type: "query", name: SETTLEMENT, input }, timeoutMs);
+    if (payload.length === 0) throw new PromiseNotFoundError();
     return { type: "value", payload };
   }
 
@@ -303,14 +308,15 @@ export class QueryCalls {
 
   async #querySettlement(run: RunView, question: Question): Promise<OwnAnswer> {
     const sent = decodePayload(question.input, "value");
-    const [key, payload]: unknown[] = Array.isArray(sent) ? sent : [];
+    const [key, payload, isFork]: unknown[] = Array.isArray(sent) ? sent : [];
     if (typeof key !== "string" || !(payload instanceof Uint8Array)) {
       return this.#ask(run, question, (executor) => answerQuery(executor, question));
     }
     let schema: StandardSchemaV1 | undefined;
     const own = await this.#ask(run, question, ({ operations }) => {
       schema = operations.promiseSchemas?.get(key);
-      return payload;
+      // A fork that has not made the promise yet does not know its schema.
+      return isFork === true && !operations.isCreated(key) ? new Uint8Array(0) : payload;
     });
     if (own.type !== "answered" || schema === undefined) return own;
     const field = `value of promise ${JSON.stringify(parseOperationKey(key).name)}`;

@@ -13,15 +13,16 @@ import { assertWellFormed } from "../../../model/base/names.ts";
 import { isPromiseKey, parseOperationKey } from "../../../model/base/operation-key.ts";
 import {
   type ChildEnded,
+  type Command,
   ID_BYTES,
   type Outcome,
   type PromiseSettled,
   type Sent,
 } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
-import { decodeRunRecord } from "../../../model/run-record.ts";
-import { type RunName, runKey } from "../../../model/state/state-keys.ts";
-import { readValue } from "../../../model/state/state-rows.ts";
+import { decodeHead, decodeRunEvent, decodeRunRecord } from "../../../model/run-record.ts";
+import { headKey, historyKey, type RunName, runKey } from "../../../model/state/state-keys.ts";
+import { type RowSource, readValue } from "../../../model/state/state-rows.ts";
 import { decodePayload } from "../../../model/values/payload-codec.ts";
 import type { Duration } from "../../../util/duration.ts";
 import type { Operation, SendOrigin } from "../operation.ts";
@@ -90,8 +91,7 @@ function settle(calls: ScopeOperations, id: string, outcomeOf: () => Outcome): P
   const { workflowId, runNumber, key: promiseKey } = promise;
   const prepare = async ({ run, key, owner }: SendOrigin): Promise<PromiseSettled> => {
     // The id arrived through the log, so the start of the run that made it is already applied.
-    const record = readValue(owner.state, runKey(promise), decodeRunRecord);
-    if (record === undefined || !isMadeBy(promise, record.runId)) throw new PromiseNotFoundError();
+    if (!isPromiseRetained(promise, owner.state)) throw new PromiseNotFoundError();
     const { requestId } = sendIds(run.runId, key);
     const settled = { type: "PromiseSettled", workflowId, runNumber, requestId } as const;
     const outcome = promise.hasSchema
@@ -172,9 +172,22 @@ export function parsePromiseId(id: string, field: string): NamedPromise {
   });
 }
 
-/** True when the run with this id has made the promise. */
-export function isMadeBy({ key, token, hasSchema }: NamedPromise, runId: Uint8Array): boolean {
-  return timingSafeEqual(tokenOf(runId, key, hasSchema), token);
+/** True if a stored run has made the promise, or a deleted one whose links settle a fork. */
+export function isPromiseRetained(promise: NamedPromise, state: RowSource): boolean {
+  const { key, token, hasSchema } = promise;
+  const record = readValue(state, runKey(promise), decodeRunRecord);
+  const runId = record?.runId ?? linkedRunId(promise, state);
+  return runId !== undefined && timingSafeEqual(tokenOf(runId, key, hasSchema), token);
+}
+
+/** Returns the id of a run, if the newest run of its workflow id is a fork that takes its links. */
+function linkedRunId({ workflowId, runNumber }: RunName, state: RowSource): Uint8Array | undefined {
+  const head = readValue(state, headKey(workflowId), decodeHead);
+  const decode = (row: Uint8Array): Command =>
+    decodeRunEvent(0, row, { group: 0, index: 0 }).command;
+  const start = head && readValue(state, historyKey({ ...head, workflowId }, 0), decode);
+  const inherited = start?.type === "RunStart" ? start.forkedFrom?.inherited : undefined;
+  return inherited?.linkedIds[inherited.linkedRuns.indexOf(runNumber)];
 }
 
 function tokenOf(runId: Uint8Array, key: string, hasSchema: boolean): Uint8Array {
