@@ -18,6 +18,8 @@ import { activeStart, lastStart } from "./run-events.ts";
 
 /** The replay rules that every member with handlers has. */
 const HANDLER_RULES = 2;
+/** The statuses that start a handler. */
+export const HANDLED_ENDS: ReadonlySet<string> = new Set(["failed", "timedOut", "terminated"]);
 
 /** Called when a run with the flag `hasFailureHandler` ends, before its history is packed. */
 export function enqueueFailureHandler(
@@ -25,7 +27,7 @@ export function enqueueFailureHandler(
   { status, command }: { readonly status: RunStatusName; readonly command: Command },
   changes: BatchChanges,
 ): void {
-  if (status !== "failed" && status !== "timedOut" && status !== "terminated") return;
+  if (!HANDLED_ENDS.has(status)) return;
   const ended = activeStart(run, changes);
   const handler = ended.onFailure && decodeFailureHandler(ended.onFailure);
   if (handler === undefined || handler === null) return;

@@ -216,12 +216,23 @@ class Fork {
     const from = this.#source;
     if (command.type !== "Signal" && command.type !== "Update") return event;
     const isSameId = from.workflowId === run.workflowId;
+    const { workflowId, runNumber } = run;
+    const { machineTime } = changes;
+    const hold = (kind: "signal" | "update", requestId: Uint8Array): void => {
+      const request = { machineTime, kind, outcome: "done", runNumber, status: null } as const;
+      forgetRequest({ workflowId, requestId }, changes);
+      holdRequest({ workflowId, requestId }, request, changes);
+    };
+    const key = requestKey(workflowId, command.requestId);
+    const known = readValue(changes, key, decodeRequestRecord);
     if (command.type === "Signal") {
-      if (isSameId) moveRequest(command, { from, to: run }, changes);
+      if (!isSameId) return event;
+      // A failed run has freed the ids of the signals that it never handled.
+      const mayHold = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
+      if (mayHold && known?.outcome !== "done") hold("signal", command.requestId);
+      else moveRequest(command, { from, to: run }, changes);
       return event;
     }
-    const key = requestKey(run.workflowId, command.requestId);
-    const known = readValue(changes, key, decodeRequestRecord);
     const isOpen = known?.kind === "update" && known.outcome === "done" && !known.answerSeq;
     if (isSameId && isOpen && known.runNumber === from.runNumber) {
       moveRequest(command, { from, to: run }, changes);
@@ -230,11 +241,7 @@ class Fork {
     // A result already returned to a caller must not change, so this run's result gets its own id.
     const keepsId = known === undefined || (isSameId && this.#repairs(known));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
-    const { workflowId, runNumber } = run;
-    const { machineTime } = changes;
-    const request = { machineTime, kind: "update", outcome: "done", runNumber } as const;
-    forgetRequest({ workflowId, requestId }, changes);
-    holdRequest({ workflowId, requestId }, { ...request, status: null }, changes);
+    hold("update", requestId);
     if (keepsId) return event;
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
     return entryOf({ ...command, requestId }, sentAt);

@@ -45,11 +45,11 @@ import {
   setTimer,
   startAttempt,
 } from "./operations.ts";
-import { answerRequest, requestResult } from "./requests.ts";
+import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
-import { applyStart, continueAsNew } from "./starts.ts";
+import { applyStart, carriedEvents, continueAsNew } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
 
 /** A command issued by a run. It applies only while that run is active. */
@@ -195,6 +195,11 @@ function endByFunction(
     return NOT_REACHED;
   }
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
+  if (command.type === "RunFail" && command.unhandled !== undefined) {
+    const messages = carriedEvents(run, { ...command, kept: command.unhandled }, changes);
+    for (const { command: sent } of messages)
+      if (sent.type === "Signal" && sent.keepId === true) forgetRequest(sent, changes);
+  }
   endRun(run, entry, status, changes);
   return APPLIED;
 }

@@ -362,9 +362,9 @@ export function continueAsNew(
 }
 
 /** Returns the events to carry over in log order, each once, even if the ranges overlap. */
-function carriedEvents(
+export function carriedEvents(
   run: MachineRun,
-  { kept, consumedThrough }: RunContinueAsNew,
+  { kept, consumedThrough }: Pick<RunContinueAsNew, "kept" | "consumedThrough">,
   changes: BatchChanges,
 ): Entry<Carried>[] {
   const carried: Entry<Carried>[] = [];

@@ -19,6 +19,8 @@ export interface ForkPreviewAnswer {
   readonly repeated: readonly RepeatedStep[];
   /** False if a child's history was not found, or there were more runs or names than a preview covers. */
   readonly isComplete: boolean;
+  /** Number of runs, children included, whose end has started an `onFailure` workflow. */
+  readonly failureHandlers: number;
   /** Number of runs whose fork would be refused. */
   readonly refused: number;
   /** The first reason; only its code for a caller who may not see values. */
@@ -31,12 +33,15 @@ export function previewTexts(preview: ForkPreviewAnswer): {
   readonly steps: readonly string[];
   readonly notes: readonly string[];
 } {
-  const { runs, repeated, isComplete, refused, refusal } = preview;
+  const { runs, repeated, isComplete, failureHandlers, refused, refusal } = preview;
+  const handled = failureHandlers === 1 ? "1 run" : `${failureHandlers} runs`;
   const steps = repeated.map(({ workflowName, kind, name, count }) => {
     const what = kind === "step" ? name : `${kind === "child" ? "start of child" : "call"} ${name}`;
     return `${workflowName} / ${what}${count === 1 ? "" : ` (${count} times)`}`;
   });
+  const undone = `An onFailure workflow was started for ${handled}. A fork keeps the steps that it may have undone.`;
   const notes = [
+    ...(failureHandlers > 0 ? [undone] : []),
     ...(refused > 0 ? [`${refused} of ${runs} would be refused: ${refusal}`] : []),
     ...(isComplete
       ? []

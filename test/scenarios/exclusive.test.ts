@@ -1,5 +1,5 @@
 /** Goal: exclusive handlers run one at a time, and lose no message. Method: accounts whose handlers read, await and write. */
-import { defineGraph, defineWorkflow, query, signal, update } from "raftwork";
+import { defineGraph, defineWorkflow, NonRetryableError, query, signal, update } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
@@ -56,6 +56,43 @@ const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) 
 const codeOf = (error: { code: string }): string => error.code;
 
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
+  for (const way of ["fork", "fresh run"])
+    test(`a signal that waited when its run failed is handled once, in a ${way}`, async () => {
+      const booked: number[] = [];
+      let isMended = false;
+      const till = defineWorkflow({ name: "till", version: 1 }, async (ctx) => {
+        const book = (amount: number): void => {
+          if (amount === 2 && !isMended) throw new NonRetryableError("offline");
+          booked.push(amount);
+        };
+        ctx.onSignal<number>("add", {
+          exclusive: true,
+          handle: async (scoped, amount) => {
+            await scoped.sleep("1m");
+            await scoped.step("book", () => book(amount));
+          },
+        });
+        await ctx.sleep("1h");
+      });
+      await using runtime = await openIn(mode, [till]);
+      const run = runtime.getRun("t");
+      const send = (amount: number) => run.signal("add", amount, { signalId: `add-${amount}` });
+      const first = await runtime.startWorkflow(till, undefined, { workflowId: "t" });
+      for (const amount of [1, 2, 3, 4]) await send(amount);
+      await errorOf(first.waitForCompletion());
+      isMended = true;
+      await send(1);
+      expect((await errorOf(send(3))).code).toBe("ERR_RUN_ENDED");
+      if (way === "fork") await run.fork();
+      else await runtime.startWorkflow(till, undefined, { workflowId: "t", ifClosed: "startNew" });
+      for (const amount of [1, 2, 3, 4, 3, 4]) await send(amount);
+      await run.waitForCompletion();
+      expect([...new Set(booked)]).toEqual(way === "fork" ? [1, 2, 3, 4] : [1, 3, 4]);
+      const signals = (await eventsOf(run)).filter((event) => event.startsWith("Signal"));
+      expect(signals).toHaveLength(way === "fork" ? 4 : 2);
+      expect((await errorOf(first.fork())).code).toBe("ERR_FORK_REFUSED");
+    });
+
   test("signals and updates take turns, and the run ends after the last", async () => {
     await using runtime = await openIn(mode, [account]);
     const run = await runtime.startWorkflow(account, EMPTY);

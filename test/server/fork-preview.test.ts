@@ -3,6 +3,7 @@
 import { defineWorkflow, type WorkflowContext } from "raftwork";
 import type { CausesAnswer, ForkPreviewAnswer } from "raftwork/server";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { previewTexts } from "../../src/view/fork-preview.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 let isFixed: boolean;
@@ -19,6 +20,10 @@ const plain = defineWorkflow({ name: "plain", version: 1 }, async (ctx) => {
   await ctx.step("pack", record("plain pack"));
   await ship(ctx);
 });
+const release = defineWorkflow({ name: "release", version: 1 }, async () => {});
+const watched = defineWorkflow({ name: "watched", version: 1, onFailure: release }, async (ctx) =>
+  ship(ctx),
+);
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
   await ctx.step("check", record("order check"));
   await ctx.saga("pay", async (saga) => {
@@ -59,7 +64,18 @@ const book = defineWorkflow({ name: "book", version: 1 }, async (ctx) => {
 let served: Served;
 beforeEach(async () => {
   [isFixed, calls] = [false, []];
-  served = await openServed([plain, order, basket, waits, leaves, booking, pages, book]);
+  served = await openServed([
+    plain,
+    order,
+    basket,
+    waits,
+    leaves,
+    booking,
+    pages,
+    book,
+    watched,
+    release,
+  ]);
 });
 afterEach(() => served[Symbol.asyncDispose]());
 
@@ -139,7 +155,17 @@ test("the preview of a cause counts each step once per run, also in children", a
     children: "resume",
   });
   const repeated = [{ workflowName: "order", kind: "step", name: "pay / charge", count: 3 }];
-  expect(body).toEqual({ runs: 3, repeated, isComplete: true, refused: 0, refusal: null });
+  const rest = { isComplete: true, failureHandlers: 0, refused: 0, refusal: null };
+  expect(body).toEqual({ runs: 3, repeated, ...rest });
+});
+
+test("a preview says that an onFailure workflow may have undone steps", async () => {
+  await fail("watched", "one");
+  const { body } = await served.post<ForkPreviewAnswer>("/runs/one/fork/preview", {});
+  expect(body.failureHandlers).toBe(1);
+  expect(previewTexts(body).notes).toEqual([
+    "An onFailure workflow was started for 1 run. A fork keeps the steps that it may have undone.",
+  ]);
 });
 
 test("a preview is refused like its fork, and a list counts such runs", async () => {

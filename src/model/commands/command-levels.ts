@@ -83,8 +83,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // RunComplete: all_seen.
   [20, new Map([[5, 2]])],
-  // RunFail: all_seen.
-  [21, new Map([[6, 2]])],
+  // RunFail: all_seen, unhandled.
+  [
+    21,
+    new Map([
+      [6, 2],
+      [7, 4],
+    ]),
+  ],
   // Retire: held.
   [23, new Map([[4, 2]])],
   // MemberJoin: labels, voters_max.

@@ -119,6 +119,8 @@ export interface RunFail extends RunRef, SeenHistory {
   readonly failure: Failure;
   /** `cancelled`: it threw because cancellation was requested. @defaultValue "failed" */
   readonly kind?: "failed" | "cancelled" | undefined;
+  /** Messages that no handler got. Their signal ids are free again. Needs level 4. */
+  readonly unhandled?: readonly SeqRange[] | undefined;
 }
 
 /** Ends a run immediately. Issued by the engine; also the last event of a run that was replaced by a new one. */
@@ -252,8 +254,9 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   }),
   RunFail: commandForm(21, "runFail", {
     message: raftwork.RunFail,
-    toWire: ({ failure, kind = "failed", allSeen, ...rest }: RunFail) => ({
+    toWire: ({ failure, kind = "failed", allSeen, unhandled = [], ...rest }: RunFail) => ({
       ...rest,
+      unhandled: [...unhandled],
       failure: failureToWire(failure),
       kind: FAIL_KINDS.indexOf(kind) || null,
       allSeen: allSeen === true ? true : null,
@@ -344,6 +347,7 @@ function runFailFromWire(wire: raftwork.RunFail.$Properties): RunFail {
     consumedThrough: uint64(wire.consumedThrough, "RunFail.consumedThrough"),
     ...(kind === "failed" ? null : { kind }),
     ...(flag(wire.allSeen, "RunFail.allSeen") ? { allSeen: true } : null),
+    ...(wire.unhandled?.length ? { unhandled: rangesFromWire(wire.unhandled) } : null),
   };
 }
 

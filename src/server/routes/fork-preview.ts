@@ -51,6 +51,7 @@ const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
     v.readonly(),
   ),
   isComplete: v.boolean(),
+  failureHandlers: v.number(),
   refused: v.number(),
   refusal: v.nullable(v.string()),
 });
@@ -135,13 +136,15 @@ class Preview {
   /** A child may be listed beside its parent, and is forked once. */
   readonly #visited = new Set<string>();
   #isComplete = true;
+  #failureHandlers = 0;
 
   constructor(node: ServedNode) {
     this.#node = node;
   }
 
-  found(): Pick<ForkPreviewAnswer, "repeated" | "isComplete"> {
-    return { repeated: [...this.#repeated.values()], isComplete: this.#isComplete };
+  found(): Pick<ForkPreviewAnswer, "repeated" | "isComplete" | "failureHandlers"> {
+    const repeated = [...this.#repeated.values()];
+    return { repeated, isComplete: this.#isComplete, failureHandlers: this.#failureHandlers };
   }
 
   /** Call it before each run. False means that the run is left out, so the preview is incomplete. */
@@ -160,7 +163,8 @@ class Preview {
     this.#visited.add(id);
     const run = reader.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    const { repeated, openChildren } = await calls.previewFork(run, request);
+    const { repeated, openChildren, isHandled } = await calls.previewFork(run, request);
+    if (isHandled && request.from !== 0) this.#failureHandlers += 1;
     for (const key of repeated) this.#count(run, key);
     const restarted = new Set(repeated.filter(isChildKey));
     if (restarted.size + openChildren.length === 0) return;

@@ -9,6 +9,7 @@ import {
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
+import { HANDLED_ENDS } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import { compensatedSaga } from "../../model/base/operation-key.ts";
@@ -25,7 +26,7 @@ import {
   START_KEY,
 } from "../../model/commands/command.ts";
 import { FORK_INHERITANCE_LEVEL, NESTED_START_LEVEL } from "../../model/commands/command-levels.ts";
-import { nextFailureHandler } from "../../model/commands/failure-handler.ts";
+import { isNoHandler, nextFailureHandler } from "../../model/commands/failure-handler.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
@@ -99,6 +100,8 @@ export async function forkRun(
 export interface ForkRepeats extends Pick<ForkPlan, "openChildren"> {
   /** The completed steps and accepted calls that it makes again. */
   readonly repeated: readonly string[];
+  /** True if the end of the run has started an `onFailure` workflow. */
+  readonly isHandled: boolean;
 }
 
 /** Plans a fork and starts nothing. @throws {ForkRefusedError} @throws {WorkflowAlreadyStartedError} */
@@ -111,7 +114,11 @@ export async function previewFork(
   if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
   const requestId = options.ids.id16();
   const { events, plan } = await prepareFork(run, { ...request, workflowId, requestId }, options);
-  return { repeated: repeatedKeys(events, plan), openChildren: plan.openChildren };
+  const start = options.reader.eventAt(run, 0)?.command;
+  const { onFailure } = start?.type === "RunStart" ? start : {};
+  const isHandled =
+    HANDLED_ENDS.has(run.status) && onFailure !== undefined && !isNoHandler(onFailure);
+  return { repeated: repeatedKeys(events, plan), openChildren: plan.openChildren, isHandled };
 }
 
 /** Checks that a fork may have the workflow id of its run. */
@@ -141,12 +148,13 @@ export async function childFork(
   return forkAt(prepared, FORK_INHERITANCE_LEVEL);
 }
 
-/** @throws {ForkRefusedError} when a later fork of the run, or of a run that it is a fork of, may have done what this one would do. */
+/** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
 async function checkOtherForks(run: RunView, { applyLoop, reader }: PrepareOptions): Promise<void> {
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
   if (applyLoop.machine.isNewest(run)) return;
+  const forks = new Set<number>();
   for (let source: RunView | undefined = run; source !== undefined; ) {
     for (let to = source.forkedTo; isLater(to); ) {
       const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
@@ -154,12 +162,21 @@ async function checkOtherForks(run: RunView, { applyLoop, reader }: PrepareOptio
         const unclear = `run ${to.runNumber} has resumed it`;
         throw new ForkRefusedError({ workflowId, index: 0, unclear });
       }
+      forks.add(to.runNumber);
       to = fork.forkedTo;
     }
     const from: ForkOrigin | undefined = (await readSourceHistory(source, reader)).start.forkedFrom;
     const found: RunView | undefined =
       from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
+  }
+  for (const { seq: index, signalId: requestId } of (await readSourceHistory(run, reader)).events) {
+    const sent =
+      requestId && applyLoop.machine.requestResult({ type: "Signal", workflowId, requestId });
+    if (sent?.type !== "call" || sent.outcome !== "done" || forks.has(sent.runNumber)) continue;
+    if (sent.runNumber <= run.runNumber) continue;
+    const unclear = `one of its signals was sent again to run ${sent.runNumber}`;
+    throw new ForkRefusedError({ workflowId, index, unclear });
   }
 }
 

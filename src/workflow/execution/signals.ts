@@ -93,6 +93,8 @@ export class Signals {
   #received = 0;
   /** True while an exclusive handler is in progress. */
   isLocked = false;
+  /** True once an exclusive handler has been called. */
+  hasLocked = false;
   /** True while buffered signals are being passed to waits. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
@@ -408,7 +410,7 @@ export class Signals {
     this.#running += 1;
     this.#owner.handlerStarted();
     const isExclusive = handler.isExclusive === true;
-    if (isExclusive) this.isLocked = true;
+    if (isExclusive) this.isLocked = this.hasLocked = true;
     void this.#run(scope, () => handler.handle(scope, payload, received), isExclusive);
   }
 

@@ -93,7 +93,14 @@ export class RunEnds {
     const allSeen = ending.allSeen === true && knowsAllSeen;
     const { consumedThrough } = executor;
     const isCurrent = ending.consumedThrough === consumedThrough && ending.allSeen === allSeen;
-    const command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
+    let command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
+    const { signals, call, continuation } = executor;
+    const freesIds = signals.hasLocked && call.rules >= 2;
+    if (freesIds && command.type === "RunFail" && command.kind !== "cancelled") {
+      // The next seq keeps the list from being empty: a signal may arrive before the commit.
+      const next = { from: consumedThrough + 1, through: consumedThrough + 1 };
+      command = { ...command, unhandled: [...continuation.deferredEvents(), next] };
+    }
     const leftovers = leftoversOf(executor);
     this.#owner.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {

@@ -391,6 +391,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       failure,
       consumedThrough: anyNumber,
       kind: fc.constant("cancelled" as const),
+      unhandled: ranges.filter(({ length }) => length > 0),
       allSeen: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "failure", "consumedThrough"] },
