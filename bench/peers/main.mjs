@@ -23,7 +23,7 @@ const CONTESTANTS = [
 const USAGE = `Usage: node bench/peers/main.mjs [options]
 
   --rounds 3      turns of each contestant; figures are their medians
-  --runs 2000     runs of W2; the other counts are fractions of it
+  --percent 100   length of the warm-ups and measurements
   --only A,B      some of ${CONTESTANTS.join(", ")}
   --json          print one JSON line for each figure instead of the table
   -h, --help      print this text
@@ -86,7 +86,7 @@ async function pack(directory) {
 }
 
 /** Returns the results of all turns, by contestant. */
-async function measure({ contestants, rounds, runs }, parent) {
+async function measure({ contestants, rounds, percent }, parent) {
   // PostgreSQL runs as another user if this one is root.
   fs.chmodSync(parent, 0o711);
   const packed = await pack(parent);
@@ -96,7 +96,8 @@ async function measure({ contestants, rounds, runs }, parent) {
       const [name, nodes] = contestant.split(":");
       const directory = fs.mkdtempSync(join(parent, "turn-"));
       fs.chmodSync(directory, 0o711);
-      const plan = JSON.stringify({ name, nodes: Number(nodes), runs, directory, packed });
+      const scale = percent / 100;
+      const plan = JSON.stringify({ name, nodes: Number(nodes), scale, directory, packed });
       const startedAt = performance.now();
       process.stderr.write(`round ${round} of ${rounds}, ${contestant}\n`);
       await run([...ISOLATED, process.execPath, TURN, plan], { cwd: directory, env: ENV });
@@ -118,7 +119,7 @@ function medianOf(turns, metric) {
   return median(turns.map((turn) => turn[metric]));
 }
 
-function printTable(results, { rounds, runs }) {
+function printTable(results, { rounds, percent }) {
   const rows = results.map((turns) => {
     const [{ title, nodes }] = turns;
     const base = results.find(([other]) => other.nodes === nodes);
@@ -133,7 +134,7 @@ function printTable(results, { rounds, runs }) {
   console.log(`| ${headings.join(" | ")} |\n${"|---".repeat(headings.length)}|`);
   console.log(`${rows.join("\n")}\n`);
   console.log(
-    `Medians with \`--rounds ${rounds} --runs ${runs}\` on ${availableParallelism()} processors and Node.js ${process.versions.node}.`,
+    `Medians with \`--rounds ${rounds} --percent ${percent}\` on ${availableParallelism()} processors and Node.js ${process.versions.node}.`,
     "In parentheses: the ratio to the first row with as many nodes.",
   );
 }
@@ -159,7 +160,7 @@ async function main() {
   const { values } = parseArgs({
     options: {
       rounds: { type: "string", default: "3" },
-      runs: { type: "string", default: "2000" },
+      percent: { type: "string", default: "100" },
       only: { type: "string", default: CONTESTANTS.join(",") },
       json: { type: "boolean" },
       help: { type: "boolean", short: "h" },
@@ -174,7 +175,7 @@ async function main() {
   const options = {
     contestants: CONTESTANTS.filter((name) => only.includes(name)),
     rounds: count("rounds", values.rounds, 1),
-    runs: count("runs", values.runs, 1),
+    percent: count("percent", values.percent, 1),
   };
   if (!fs.existsSync(new URL("node_modules", import.meta.url))) {
     throw new Error("The other engines are not installed: run `npm ci --prefix bench/peers`");

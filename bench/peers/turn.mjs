@@ -13,14 +13,14 @@ if (process.pid !== 1 || Object.keys(networkInterfaces()).join() !== "lo") {
   throw new Error("A turn needs namespaces of its own with loopback only: run main.mjs");
 }
 const plan = JSON.parse(process.argv[2]);
-const { name, nodes, runs, directory } = plan;
+const { name, nodes, scale, directory } = plan;
 const watchdog = setTimeout(() => {
   throw new Error(`${name} has completed no run for ${STALL_MS} ms`);
 }, STALL_MS);
 
 const { start } = await import(`./contestants/${name}.mjs`);
 const contestant = await start(plan);
-const figures = await runWorkloads(contestant, runs, () => watchdog.refresh());
+const figures = await runWorkloads(contestant, scale, () => watchdog.refresh());
 const result = { name, nodes, title: contestant.title, ...figures };
 writeFileSync(join(directory, "result.json"), JSON.stringify(result));
 process.exit(0);

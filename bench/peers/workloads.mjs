@@ -1,9 +1,18 @@
-/** W1, W2 and W4 as in ../workflows.ts, but with counts instead of durations, so that every contestant does the same work. */
+/** W1, W2 and W4 as in ../workflows.ts, with the same warm-up and durations for every contestant. */
 import { readdirSync, readFileSync } from "node:fs";
 
 /** Steps of the sequential and of the parallel workflow. */
 export const STEPS = { sequential: 10, parallel: 100 };
 const AT_ONCE = 64;
+/**
+ * A warm-up lasts for both its runs and its time. With a count alone a fast engine would be measured
+ * while its code is still being compiled, and with a time alone a slow one.
+ */
+const PHASES = {
+  w2: { warmUpRuns: 500, warmUpMs: 6000, measuredMs: 3000 },
+  w1: { warmUpRuns: 50, warmUpMs: 5000, measuredMs: 2000 },
+  w4: { warmUpRuns: 5, warmUpMs: 1000, measuredMs: 1000 },
+};
 /** Length of a step's text, so that its result is 200 bytes of JSON. */
 const TEXT_LENGTH = 200 - '{"value":""}'.length;
 
@@ -13,7 +22,7 @@ export const FIGURES = [
   { workload: "W1", metric: "gap_p50", unit: "ms", heading: "W1: step to step" },
   { workload: "W2", metric: "steps_per_s", unit: "steps/s", heading: "W2: 64 runs at once" },
   { workload: "W4", metric: "fanout100_p50", unit: "ms", heading: "W4: 100 parallel steps" },
-  { workload: "W2", metric: "pss_mb", unit: "MB", heading: "memory after W2" },
+  { workload: "W2", metric: "pss_mb", unit: "MB", heading: "memory" },
 ];
 
 /** Number of steps that ran in this process. */
@@ -55,7 +64,7 @@ function pssMegabytes() {
 }
 
 /** Warms a contestant up, measures it and checks its results. Calls `onProgress` after each run. */
-export async function runWorkloads(contestant, runs, onProgress) {
+export async function runWorkloads(contestant, scale, onProgress) {
   let stepsExpected = 0;
   const runOne = async (workflow) => {
     const runNumber = (runsStarted += 1);
@@ -69,9 +78,10 @@ export async function runWorkloads(contestant, runs, onProgress) {
     onProgress();
     return elapsedMs;
   };
-  const w1 = async (count) => {
+  // Each workload starts runs while `isDue(started)` holds.
+  const w1 = async (isDue) => {
     const [times, gaps] = [[], []];
-    while (times.length < count) {
+    while (isDue(times.length)) {
       stepTimes = [];
       times.push(await runOne("sequential"));
       gaps.push(...stepTimes.slice(1).map((time, index) => time - stepTimes[index]));
@@ -79,29 +89,36 @@ export async function runWorkloads(contestant, runs, onProgress) {
     stepTimes = null;
     return { step_p50: median(times) / STEPS.sequential, gap_p50: median(gaps) };
   };
-  const w2 = async (count) => {
+  const w2 = async (isDue) => {
     let started = 0;
     const caller = async () => {
-      while (started++ < count) await runOne("sequential");
+      while (isDue(started)) {
+        started += 1;
+        await runOne("sequential");
+      }
     };
     const startedAt = performance.now();
     await Promise.all(Array.from({ length: AT_ONCE }, caller));
-    const seconds = (performance.now() - startedAt) / 1000;
-    return { steps_per_s: (count * STEPS.sequential) / seconds };
+    return { steps_per_s: (started * STEPS.sequential * 1000) / (performance.now() - startedAt) };
   };
-  const w4 = async (count) => {
+  const w4 = async (isDue) => {
     const times = [];
-    while (times.length < count) times.push(await runOne("parallel"));
+    while (isDue(times.length)) times.push(await runOne("parallel"));
     return { fanout100_p50: median(times) };
   };
 
-  // Each workload first runs at half its size, unmeasured. W2 is first because it warms the JIT compiler up fastest.
-  await w2(runs / 2);
-  const figures = { ...(await w2(runs)), pss_mb: pssMegabytes() };
-  await w1(runs / 40);
-  Object.assign(figures, await w1(runs / 20));
-  await w4(runs / 400);
-  Object.assign(figures, await w4(runs / 200));
+  // W2 is first because it warms the JIT compiler up fastest.
+  const figures = {};
+  for (const [name, workload] of Object.entries({ w2, w1, w4 })) {
+    const { warmUpRuns, warmUpMs, measuredMs } = PHASES[name];
+    const warmAt = performance.now() + warmUpMs * scale;
+    await workload((started) => started < warmUpRuns * scale);
+    // Only here have all contestants done the same work.
+    figures.pss_mb ??= pssMegabytes();
+    await workload(() => performance.now() < warmAt);
+    const end = performance.now() + measuredMs * scale;
+    Object.assign(figures, await workload((started) => started === 0 || performance.now() < end));
+  }
 
   // More is correct: every engine may repeat a step whose result it has not committed.
   const total = stepsRun + ((await contestant.remoteSteps?.()) ?? 0);
