@@ -7,6 +7,7 @@ import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
 import { measureDashboard } from "./dashboard.ts";
 import { measureDeleting } from "./deleting.ts";
+import { measureDisk } from "./disk.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
@@ -37,6 +38,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --sleepers 100000                           that many sleeping runs
   --runs 100000                               listing that many runs
   --deleting 10000                            deleting that many runs
+  --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
   --schedules 1000                            creating and listing that many schedules
@@ -73,6 +75,7 @@ const { values, positionals } = parseArgs({
     runs: { type: "string" },
     queued: { type: "string" },
     deleting: { type: "string" },
+    disk: { type: "string" },
     backlog: { type: "string" },
     schedules: { type: "string" },
     "large-values": { type: "string" },
@@ -149,6 +152,7 @@ const SIZED = [
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
   { option: "runs", min: 1000, measure: measureListing },
   { option: "deleting", min: 1, measure: measureDeleting },
+  { option: "disk", min: 1, measure: measureDisk },
   { option: "queued", min: 2, measure: measureQueued },
   {
     option: "backlog",
