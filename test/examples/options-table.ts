@@ -51,8 +51,8 @@ const WORDS: Readonly<Record<string, string>> = {
     "`{ runTimeout, attributes, memo, metadata }`",
   Interceptor: "[interceptors](metadata.md#interceptors)",
   MetadataInput: "[strings by name](metadata.md)",
-  '"any" | "leader" | "others" | { readonly label: string }':
-    '[`"any"`, `"leader"`, `"others"`, `{ label }`](steps.md#where-it-runs)',
+  '"any" | "auto" | "leader" | "others" | { readonly label: string }':
+    '[`"any"`, `"auto"`, `"leader"`, `"others"`, `{ label }`](steps.md#where-it-runs)',
   FailureWorkflow: "[workflow](runs.md#when-a-run-fails)",
   Queue: "[queue](queues.md)",
   "Queue | readonly Queue[]": "[queues](queues.md#steps)",
