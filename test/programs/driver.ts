@@ -30,7 +30,6 @@ const probe = defineWorkflow({ name: "probe", version: 1, queue: ONE_SLOT }, asy
 
 export async function runProgram(program: Program, nodes: number): Promise<Ledger> {
   const world = new World();
-  world.hasFollowers = nodes > 1;
   world.tenant = program.hasTenant && "acme";
   if (program.hasOwnType) world.sealReceipts();
   const neighbours = new Neighbours(world);

@@ -31,8 +31,6 @@ export interface Attempt {
   /** Key of the operation in the history. */
   readonly operation: string;
   readonly idempotencyKey: string;
-  /** The `attempt` of the step's context. */
-  readonly number: number;
   readonly startedAt: number;
   /** Virtual time, comparable with the times of runs. */
   readonly startedAtMs: number;

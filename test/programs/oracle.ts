@@ -33,8 +33,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
       if (
         facts.isInDoubt(effect) ||
         facts.wasAbandoned(effect) ||
-        facts.hasFailedUndo(run, site.path) ||
-        facts.hasHandledFailedUndo(effect, run)
+        facts.hasFailedUndo(run, site.path)
       )
         continue;
       yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
@@ -349,10 +348,7 @@ class Facts {
     );
   }
 
-  /**
-   * The compensation has used up its attempts. One that a crash interrupted counts, unless it is
-   * the last, and so does one whose function a crash kept from being called.
-   */
+  /** The compensation has used up its attempts. One that a crash interrupted counts, unless it is the last. */
   hasFailedUndo(run: EndedRun, path: string): boolean {
     const undos = this.undos.filter(
       (undo) => undo.site.path === path && this.run(undo.run) === run,
@@ -360,35 +356,7 @@ class Facts {
     if (undos[0] === undefined || undos.some(({ outcome }) => outcome === "succeeded"))
       return false;
     const used = undos.filter(({ outcome, lost }) => outcome === "failed" || lost === "crash");
-    const uncalled = undos.filter(({ number, startedAt }, at) => {
-      const { number: before = 0, startedAt: since = 0 } = undos[at - 1] ?? {};
-      const hasCrash = this.ledger.crashes.some((crash) => crash > since && crash < startedAt);
-      return hasCrash && number > before + 1;
-    });
-    const count = used.length + uncalled.length;
-    return undos.at(-1)?.outcome === "failed" && count >= attemptsMaxOf(undos[0].site.work);
-  }
-
-  /**
-   * A run before `fork` caught the error of the compensation, and then ran a step, which may have
-   * made up for it, or was ended from outside. Its forks leave that compensation alone.
-   */
-  hasHandledFailedUndo({ by: { site, run: own } }: Effect, fork: EndedRun): boolean {
-    const undo = this.undos.findLast((one) => one.site.path === site.path);
-    if (undo === undefined) return false;
-    const run = this.run(undo.run);
-    const isSource = this.forksOf(this.run(own)).includes(run) && this.forksOf(run).includes(fork);
-    if (!isSource || !this.hasFailedUndo(run, site.path)) return false;
-    const isCaught =
-      site.sagas.some((saga) => this.#saga(run, saga) === "undoFailed") &&
-      !this.ledger.notesOf(run).hasUncaughtUndoFailure &&
-      !/SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
-    const forkedAt = this.ledger.forks.find(({ atMs }) => atMs >= undo.startedAtMs)?.atMs ?? 0;
-    const hasGoneOn = this.ledger.attempts.some(
-      ({ isUndo, endedAt, startedAtMs }) =>
-        !isUndo && endedAt > undo.endedAt && startedAtMs <= forkedAt,
-    );
-    return isCaught && (hasGoneOn || run.status !== "failed");
+    return undos.at(-1)?.outcome === "failed" && used.length >= attemptsMaxOf(undos[0].site.work);
   }
 
   /** The step took effect after its timeout, or was reported as of unknown outcome after a crash or a long wait. */

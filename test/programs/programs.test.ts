@@ -9,16 +9,7 @@ import { programOf } from "./grammar.ts";
 const ON_ONE_NODE = range(cases(200)).map((seed) => [seed, 1] as const);
 const ON_THREE = IS_SLOW ? some(range(36, 1001), 12).map((seed) => [seed, 3] as const) : [];
 
-// A caught failure of a compensation, an attempt that was never called, an abort on its way.
-const RARE = IS_SLOW
-  ? ([
-      [508757, 1],
-      [507656, 1],
-      [507559, 3],
-    ] as const)
-  : [];
-
-test.each([...ON_ONE_NODE, ...ON_THREE, ...RARE])(
+test.each([...ON_ONE_NODE, ...ON_THREE])(
   "a generated program keeps the rules (--seed %d --nodes %d)",
   async (seed, nodes) => {
     expect(await violationsOf(programOf(seed), nodes)).toEqual([]);

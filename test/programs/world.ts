@@ -37,9 +37,6 @@ export type Receipt = string | SealedReceipt;
 /** The warning that names a step of unknown outcome. */
 const UNKNOWN_OUTCOME = /outcome.*unknown|unknown.*outcome/;
 
-/** Time that an abort may take to reach an attempt on a follower, in ms: that of one message. */
-const ABORT_DELAY_MS = 1;
-
 interface Clock {
   now(): number;
   sleep(ms: number): Promise<void>;
@@ -67,7 +64,6 @@ export class World {
   isLive = true;
   /** True from the first restart with the new code on. */
   isDeploying = false;
-  hasFollowers = false;
   /** Called when an attempt starts or ends. */
   onCall: () => void = () => {};
   /** The attempts in flight, with their nodes. */
@@ -174,7 +170,6 @@ export class World {
       run: { workflowId, runNumber },
       operation: key,
       idempotencyKey: step.idempotencyKey,
-      number: step.attempt,
       startedAt: this.ledger.lines.length + 1,
       startedAtMs: this.clock.now(),
       endedAt: Infinity,
@@ -187,14 +182,9 @@ export class World {
       this.ledger.violated("a step sees its tenant", `${site.path}: ${TENANTS.getStore()}`);
     }
     for (const [other, { signal }] of this.#running) {
-      const check = (): void => {
-        // An attempt that is aborted or lost gives up its slot, even if it goes on.
-        if (other.lost === null && !signal.aborted)
-          this.ledger.violated("a queue keeps its limit", `${site.path} beside ${other.site.path}`);
-      };
-      if (!site.work.queued || !other.site.work.queued) continue;
-      if (!this.hasFollowers || !other.site.work.onFollower) check();
-      else void this.clock.sleep(ABORT_DELAY_MS).then(check, check);
+      // An attempt that is aborted or lost gives up its slot, even if it goes on.
+      if (site.work.queued && other.site.work.queued && other.lost === null && !signal.aborted)
+        this.ledger.violated("a queue keeps its limit", `${site.path} beside ${other.site.path}`);
     }
     this.onCall();
     return attempt;
