@@ -119,6 +119,17 @@ const landlord = defineWorkflow({ name: "landlord", version: 1 }, async (ctx) =>
   return ctx.runChild(tenant, undefined, options);
 });
 
+/** Returns the nodes of 60 parallel steps. Releases refuse `auto`, and replay the same steps without it. */
+const spread = defineWorkflow({ name: "spread", version: 1 }, async (ctx) => {
+  const options = process.env.BUILD === "current" ? { runOn: "auto" } : {};
+  const compute = async ({ nodeId }) => {
+    await Promise.resolve();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3);
+    return nodeId;
+  };
+  return Promise.all(Array.from({ length: 60 }, () => ctx.step("compute", compute, options)));
+});
+
 /** Each signal adds 6 to the sum, in three parallel nodes. */
 const SUMS = {
   name: "sums",
@@ -164,6 +175,7 @@ const opened = WorkflowRuntime.open({
     typed,
     tenant,
     landlord,
+    spread,
     ...graphs(),
   ],
   logLevel: "warn",
