@@ -92,7 +92,8 @@ function kept(path: string, text: string): Made {
 }
 
 function make(path: string, text: string): Made {
-  const output = path.endsWith(".ts") ? transpile(path, text) : text;
+  // Generated JavaScript imports sources too.
+  const output = path.endsWith(".ts") ? transpile(path, text) : text.replaceAll('.ts";', '.js";');
   return { text, output, imports: importsOf(path, output) };
 }
 
