@@ -186,8 +186,8 @@ export class RemoteWorker implements StepWorker {
   }
 
   async #sendLoop(): Promise<void> {
-    // Batch the attempts that are assigned in the same turn.
-    await Promise.resolve();
+    // Batch the attempts that are assigned in the same iteration of the event loop.
+    await new Promise<void>((resolve) => this.#options.scheduler.setImmediate(resolve));
     let isAgain = true;
     while (isAgain && !this.#isOver) isAgain = (await this.#send()) && this.#waiting.length > 0;
     this.#isSending = false;

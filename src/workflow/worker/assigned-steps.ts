@@ -583,8 +583,8 @@ class StepReporter {
 
   async #send(): Promise<void> {
     const { group, link, leaderId, replicaId, scheduler } = this.#options;
-    // Batch the attempts that end in the same turn.
-    await Promise.resolve();
+    // Batch the attempts that end in the same iteration of the event loop.
+    await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
     while (this.#waiting.length > 0 && !this.#isOver) {
       const taken = this.#take();
       const reports = taken.map(({ report }) => report);
