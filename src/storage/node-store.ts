@@ -417,9 +417,10 @@ export class NodeStore {
     standings = (): GroupLogState[] =>
       Array.from(this.#groups.values(), ({ logState }) => logState),
   ): Promise<readonly (readonly EntryPosition[])[]> {
-    if (this.encryption === null) return this.#writes.append({ parts, standings });
+    const saved = this.#writes.saveNumber;
+    if (this.encryption === null) return this.#writes.append({ parts, saved, standings });
     const encrypted = encryptParts(parts, this.encryption.cipher);
-    return this.#writes.append({ parts: encrypted, standings, isEncrypted: true });
+    return this.#writes.append({ parts: encrypted, saved, standings, isEncrypted: true });
   }
 
   readonly #readEntry = (place: EntryPosition): Uint8Array => this.#writes.readEntry(place);
@@ -539,13 +540,15 @@ class NodeWrites {
   }
 
   /** Appends a flush. Must run inside {@link exclusively}. */
-  async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPosition[])[]> {
+  async append(flush: JournalFlush): Promise<readonly (readonly EntryPosition[])[]> {
     const { journal } = this;
-    const places = await this.#guarded("a flush", () =>
-      journal.append({ saved: this.#saveNumber, ...flush }),
-    );
-    this.#keeper?.flushed(journal.number);
-    return places;
+    try {
+      const places = await journal.append(flush);
+      this.#keeper?.flushed(journal.number);
+      return places;
+    } catch (cause) {
+      throw cause instanceof InvariantError ? cause : this.#fail("a flush", cause);
+    }
   }
 
   /** Removes journal files that no group needs. */
