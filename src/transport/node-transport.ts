@@ -163,13 +163,12 @@ export class NodeTransport implements Transport {
       return;
     }
     link.sender.send(messages);
-    this.#flushHandle ??= this.#common.scheduler.setImmediate(() => {
-      this.#flushHandle = null;
-      this.flush();
-    });
+    this.#flushHandle ??= this.#common.scheduler.setImmediate(() => this.flush());
   }
 
   flush(): void {
+    if (this.#flushHandle !== null) this.#common.scheduler.clearImmediate(this.#flushHandle);
+    this.#flushHandle = null;
     for (const { sender } of this.#links.values()) sender.flush();
   }
 

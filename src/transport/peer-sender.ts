@@ -88,9 +88,12 @@ export class PeerSender {
     const open = this.#open;
     if (open === null) return;
     const frameCapacity = this.#common.settings.frameBytesMax - FRAME_OVERHEAD_BYTES;
-    while (!this.#queue.isEmpty && open.unsentBytes < WINDOW_BYTES) {
-      const messages = this.#dropOversized(this.#queue.take(frameCapacity));
+    let queuedBytes = this.#queue.bytes;
+    while (queuedBytes > 0 && open.unsentBytes < WINDOW_BYTES) {
+      const taken = this.#queue.take(frameCapacity);
+      const messages = queuedBytes > frameCapacity ? this.#dropOversized(taken) : taken;
       if (messages.length > 0) this.#write(open, encodeFrame(open.route, messages));
+      queuedBytes = this.#queue.bytes;
     }
   }
 
@@ -104,11 +107,13 @@ export class PeerSender {
   #write(open: OpenStream, frame: Uint8Array): void {
     const { counters } = this.#common;
     counters.framesSent += 1;
-    counters.bytesSent += frame.length;
-    open.unsentBytes += frame.length;
+    const { length } = frame;
+    counters.bytesSent += length;
+    open.unsentBytes += length;
     open.stream.write(frame, () => {
-      open.unsentBytes -= frame.length;
-      if (this.#open === open) this.flush();
+      const wasFull = open.unsentBytes >= WINDOW_BYTES;
+      open.unsentBytes -= length;
+      if (wasFull && this.#open === open) this.flush();
     });
   }
 
@@ -167,8 +172,6 @@ export class PeerQueue {
   readonly #bytesMax: number;
   #urgent: QueuedMessage[] = [];
   #normal: QueuedMessage[] = [];
-  /** Number of messages taken from `#normal`; an offset, because shifting a long array is slow. */
-  #normalTaken = 0;
   #bytes = 0;
   /** Number of urgent messages above which older ones of the same kind are dropped. */
   #urgentMax = 1024;
@@ -182,12 +185,8 @@ export class PeerQueue {
     return this.#bytes;
   }
 
-  get isEmpty(): boolean {
-    return this.#urgent.length === 0 && this.#normalTaken === this.#normal.length;
-  }
-
   get length(): number {
-    return this.#urgent.length + this.#normal.length - this.#normalTaken;
+    return this.#urgent.length + this.#normal.length;
   }
 
   /** Adds a message. Returns false if the queue is full. */
@@ -199,7 +198,7 @@ export class PeerQueue {
       if (this.#urgent.length > this.#urgentMax) this.#dropSuperseded();
       return true;
     }
-    if (this.#bytes + bytes > this.#bytesMax && !this.isEmpty) return false;
+    if (this.#bytes + bytes > this.#bytesMax && this.#bytes > 0) return false;
     this.#normal.push({ item, bytes });
     this.#bytes += bytes;
     return true;
@@ -208,26 +207,19 @@ export class PeerQueue {
   /** Removes and returns messages up to `bytesMax`; at least one unless the queue is empty. */
   take(bytesMax: number): GroupMessage[] {
     const taken: GroupMessage[] = [];
-    let remaining = bytesMax;
-    let urgentTaken = 0;
-    const fits = (queued: QueuedMessage): boolean => {
-      if (taken.length > 0 && queued.bytes > remaining) return false;
-      remaining -= queued.bytes;
-      this.#bytes -= queued.bytes;
-      taken.push(queued.item);
-      return true;
-    };
-    for (const queued of this.#urgent) {
-      if (!fits(queued)) break;
-      urgentTaken += 1;
+    let bytes = 0;
+    for (const queue of [this.#urgent, this.#normal]) {
+      let count = 0;
+      for (const queued of queue) {
+        if (taken.length > 0 && bytes + queued.bytes > bytesMax) break;
+        bytes += queued.bytes;
+        taken.push(queued.item);
+        count += 1;
+      }
+      if (count > 0) queue.splice(0, count);
+      if (queue.length > 0) break;
     }
-    this.#urgent = urgentTaken === this.#urgent.length ? [] : this.#urgent.slice(urgentTaken);
-    if (this.#urgent.length > 0) return taken;
-    for (; this.#normalTaken < this.#normal.length; this.#normalTaken += 1) {
-      const queued = this.#normal[this.#normalTaken];
-      if (queued === undefined || !fits(queued)) break;
-    }
-    this.#compact();
+    this.#bytes -= bytes;
     return taken;
   }
 
@@ -236,19 +228,8 @@ export class PeerQueue {
     const { length } = this;
     this.#urgent = [];
     this.#normal = [];
-    this.#normalTaken = 0;
     this.#bytes = 0;
     return length;
-  }
-
-  #compact(): void {
-    if (this.#normalTaken === this.#normal.length) {
-      this.#normal = [];
-      this.#normalTaken = 0;
-    } else if (this.#normalTaken > 4096) {
-      this.#normal = this.#normal.slice(this.#normalTaken);
-      this.#normalTaken = 0;
-    }
   }
 
   /** Keeps the newest message of each type, group, sender and receiver. The number that remains sets the next limit. */

@@ -41,7 +41,7 @@ describe("PeerQueue", () => {
           }
           expect(queue.bytes).toBe(sizeOf(urgent) + sizeOf(rest));
           expect(queue.length).toBe(urgent.length + rest.length);
-          expect(queue.isEmpty).toBe(queue.length === 0);
+          expect(queue.bytes === 0).toBe(queue.length === 0);
         }
       }),
     );
