@@ -77,7 +77,8 @@ export async function bundle(root) {
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
       // A shared file exports getters, and each step would call dozens of them. No export of the
       // source is reassigned (a lint rule), so the values can stand in for them.
-      footer: ({ name }) => (name === "calls" || name === "thread" ? "module.exports = { ...exports };" : ""),
+      footer: ({ name }) =>
+        name === "calls" || name === "thread" ? "module.exports = { ...exports };" : "",
       // Packages are loaded by require(), because Jest has no import() in CommonJS.
       dynamicImportInCjs: false,
       paths: (id) => (IMPORT_MODULE.test(id) ? "./import-module.cjs" : id),
