@@ -42,6 +42,11 @@ export function hasUnadopted(run: ActiveRun): boolean {
   return false;
 }
 
+/** True for the adoption by a cancelled fork that would have resumed the child. */
+export function isResumeCancelled(run: ActiveRun, { resume, restart }: ChildAdopt): boolean {
+  return run.cancelRequested && resume?.fork === null && restart === null;
+}
+
 /** Resolves a placeholder. The result is "notReached" if the child must end first: it is cleaning up, or another run waits for it.
  * It is also if the child is to be resumed and has ended since the leader looked. */
 export function adoptChild(
@@ -52,7 +57,8 @@ export function adoptChild(
   const { key, child, restart, resume } = command;
   const placeholder = run.pending(key);
   if (placeholder === undefined || !isUnadopted(placeholder)) return NOT_PENDING;
-  const found = repairOf(findChild(run, command, changes), run, changes);
+  const first = findChild(run, command, changes) ?? findRemainingFork(run, command, changes);
+  const found = repairOf(first, run, changes);
   if (found?.status === "running") return adoptRunning(run, command, found, changes);
   // A child that is no longer stored was open when its parent ended, so the policy says what happened to it.
   const wasEnded =
@@ -63,7 +69,8 @@ export function adoptChild(
     found !== undefined &&
     found.status !== "completed" &&
     (wasEnded || found.status !== "cancelled");
-  if (resume !== undefined && hasFailed && isIdFree) {
+  const isCancelled = isResumeCancelled(run, command);
+  if (resume !== undefined && hasFailed && isIdFree && !isCancelled) {
     const { fork } = resume;
     if (fork?.workflowId !== found.workflowId || !isWhole(found, fork)) return NOT_REACHED;
     const runs = { source: found, newest: found, head: headForNext(run, command, changes) };
@@ -76,7 +83,9 @@ export function adoptChild(
     settleChild(run, { key, status: "terminated", end }, changes);
   } else {
     const end = recordsOf(found, changes)(found.historyLength - 1).command;
-    settleChild(run, { key, status: found.status, end }, changes);
+    // The child's error would fail the fork, and later forks would copy the cancellation.
+    const status = isCancelled && hasFailed ? "cancelled" : found.status;
+    settleChild(run, { key, status, end }, changes);
   }
   return APPLIED;
 }
@@ -149,6 +158,23 @@ function findChild(
     parent.workflowId === origin?.workflowId ||
     origin?.dice.some(({ runId }) => Buffer.compare(runId, parent.runId) === 0) === true;
   return isOfAncestor ? found : undefined;
+}
+
+/** The newest run of a child's workflow id, if it is a fork of the child that is no longer stored. */
+function findRemainingFork(
+  run: MachineRun,
+  { key, child }: ChildAdopt,
+  changes: BatchChanges,
+): RunView | undefined {
+  const origin = originOf(run, changes);
+  const newest = findRun(changes, child.workflowId, null);
+  if (origin?.inherited === undefined || newest === undefined || newest.firstSeq > 0)
+    return undefined;
+  const { parent, forkedFrom } = startOf(newest, changes) ?? {};
+  if (parent?.key !== key || forkedFrom?.workflowId !== child.workflowId) return undefined;
+  const sources = [origin, ...origin.dice].map(({ runId }) => runId);
+  const isParent = (runId: Uint8Array): boolean => Buffer.compare(runId, parent.runId) === 0;
+  return [...sources, ...origin.inherited.linkedIds].some(isParent) ? newest : undefined;
 }
 
 /** Follows a child that did not complete to its newest fork with the same workflow id. */

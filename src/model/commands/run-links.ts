@@ -101,7 +101,7 @@ export interface ChildAdopt extends RunRef {
   readonly child: ChildRecord;
   /** Starts the child again if it was ended because of its parent. Null: it is not started again. */
   readonly restart: RunStart | null;
-  /** Forks a child that has failed or was ended, instead. `fork` is null if the child was running when the leader looked. */
+  /** Forks a child that has failed or was ended, instead. `fork` is null if the child was running when the leader looked, or the run is cancelled. */
   readonly resume?: { readonly fork: RunFork | null } | undefined;
 }
 

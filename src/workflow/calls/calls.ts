@@ -91,6 +91,7 @@ import {
   type ForkCallOptions,
   type ForkRepeats,
   forkRun,
+  type PendingFork,
   previewFork,
 } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
@@ -131,6 +132,7 @@ export class GroupCalls implements WorkflowService {
   readonly #options: GroupCallsOptions;
   readonly #startOptions: StartCallOptions;
   readonly #inFlight: BoundedCalls;
+  readonly #forks = new Set<PendingFork>();
   /** Error for all calls after `close`; null until then. */
   #closed: Error | null = null;
 
@@ -160,7 +162,8 @@ export class GroupCalls implements WorkflowService {
   }
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
-    return forkRun({ ...request, target }, bounds, this.#callOptions(bounds));
+    const options = { ...this.#callOptions(bounds), forks: this.#forks };
+    return forkRun({ ...request, target }, bounds, options);
   }
 
   /** Returns what a fork would do again. */

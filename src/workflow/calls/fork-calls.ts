@@ -67,6 +67,17 @@ export interface ForkCallOptions {
   ) => Promise<CommandResult>;
 }
 
+/** A fork call in progress on this node. */
+export interface PendingFork {
+  readonly workflowId: string;
+  /** Workflow ids of the runs above its source. */
+  readonly above: readonly string[];
+  readonly done: Promise<unknown>;
+}
+
+/** Number of runs above a child whose forks its own fork considers. */
+const ANCESTORS_MAX = 16;
+
 /** The dependencies of building a fork. */
 type PrepareOptions = Pick<
   ForkCallOptions,
@@ -77,7 +88,7 @@ type PrepareOptions = Pick<
 export async function forkRun(
   { target, ...request }: ForkRequest & { readonly target: RunTarget },
   bounds: CallBounds,
-  options: ForkCallOptions,
+  options: ForkCallOptions & { readonly forks: Set<PendingFork> },
 ): Promise<RunName> {
   const from = options.scheduler.now();
   await options.caughtUp();
@@ -90,10 +101,22 @@ export async function forkRun(
     return { workflowId, runNumber: first.runNumber };
   }
   const run = foundRun(machine, target);
-  if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
-  const prepared = await prepareFork(run, { ...request, workflowId, requestId }, options);
-  const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
-  return proposeFork(prepared, { ...bounds, timeoutMs }, options);
+  const above = ancestorsOf(run, options).map(({ parent }) => parent.workflowId);
+  // The plans of a parent and its child depend on each other's fork, so they take turns.
+  const related = [...options.forks].filter(
+    (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
+  );
+  const fork = async (): Promise<RunName> => {
+    if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
+    const source = related.length > 0 ? foundRun(machine, target) : run;
+    if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
+    const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
+    const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
+    return proposeFork(prepared, { ...bounds, timeoutMs }, options);
+  };
+  const pending = { workflowId: run.workflowId, above, done: fork() };
+  options.forks.add(pending);
+  return pending.done.finally(() => options.forks.delete(pending));
 }
 
 /** What a fork would do, by operation key. */
@@ -112,6 +135,8 @@ export async function previewFork(
 ): Promise<ForkRepeats> {
   const workflowId = request.workflowId ?? run.workflowId;
   if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
+  else if (options.applyLoop.machine.activeRun(workflowId) !== undefined)
+    throw new WorkflowAlreadyStartedError({ workflowId, status: "running" });
   const requestId = options.ids.id16();
   const { events, plan } = await prepareFork(run, { ...request, workflowId, requestId }, options);
   const start = options.reader.eventAt(run, 0)?.command;
@@ -129,7 +154,47 @@ async function checkSuccessor(
 ): Promise<void> {
   const { workflowId, status } = run;
   if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
-  if (from === null) await checkOtherForks(run, options);
+  if (from !== null) return;
+  await checkOtherForks(run, options);
+  if (status !== "completed") await checkForksAbove(run, options);
+}
+
+/** Returns the stored runs above a run, the nearest first, with the keys of their children. */
+function ancestorsOf(
+  run: RunView,
+  { applyLoop, reader }: PrepareOptions,
+): { readonly parent: RunView; readonly key: string }[] {
+  const ancestors = [];
+  for (let child = run; ancestors.length < ANCESTORS_MAX; ) {
+    const start = reader.eventAt(child, 0)?.command;
+    const link = start?.type === "RunStart" ? start.parent : undefined;
+    const parent = link && applyLoop.machine.findRun(link.workflowId, link.runNumber);
+    if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) break;
+    ancestors.push({ parent, key: link.key });
+    child = parent;
+  }
+  return ancestors;
+}
+
+/** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
+async function checkForksAbove(run: RunView, options: PrepareOptions): Promise<void> {
+  for (const { parent, key } of ancestorsOf(run, options)) {
+    for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
+      const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
+      if (fork === undefined || !(await takesOver(fork, key, options.reader))) {
+        const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child`;
+        throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
+      }
+      to = fork.forkedTo;
+    }
+  }
+}
+
+/** True if a fork has copied or kept the start of a child. */
+async function takesOver(fork: RunView, key: string, reader: RunReader): Promise<boolean> {
+  const { events } = await readSourceHistory(fork, reader);
+  const runId = events.find((event) => event.type === "Sent" && event.key === key)?.runId;
+  return runId !== undefined && Buffer.compare(runId, fork.runId) !== 0;
 }
 
 /**
@@ -192,12 +257,17 @@ async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
 }
 
 /** True for the end of a child that has been forked since, under its own workflow id. */
-function isRepaired({ childEnd: end }: EventSummary, { machine }: ApplyLoop): boolean {
+function isRepaired({ childEnd: end, key }: EventSummary, options: PrepareOptions): boolean {
+  const { machine } = options.applyLoop;
   const newest = end !== null && "workflowId" in end ? machine.findRun(end.workflowId) : undefined;
   if (end === null || newest === undefined || newest.runNumber === 1) return false;
   if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
   const { workflowId, runNumber } = newest;
-  return machine.findRun(workflowId, runNumber - 1)?.forkedTo?.workflowId === workflowId;
+  const before = machine.findRun(workflowId, runNumber - 1);
+  if (before !== undefined) return before.forkedTo?.workflowId === workflowId;
+  const start = options.reader.eventAt(newest, 0)?.command;
+  const { forkedFrom, parent } = start?.type === "RunStart" ? start : {};
+  return forkedFrom?.workflowId === workflowId && parent?.key === key;
 }
 
 /** A fork before it is encoded for a command level. */
@@ -233,9 +303,7 @@ async function prepareFork(
   const copiedThrough = start.forkedFrom?.copiedThrough ?? 0;
   const hasSameInput = request.input === null || Buffer.compare(request.input, start.input) === 0;
   const repaired = new Set(
-    events
-      .filter((event) => isDefault && isRepaired(event, options.applyLoop))
-      .map(({ key }) => key),
+    events.filter((event) => isDefault && isRepaired(event, options)).map(({ key }) => key),
   );
   const source = { ...run, events, graph, copiedThrough, repaired };
   const plan = planFork(source, { ...request, hasSameInput });

@@ -476,7 +476,7 @@ function defaultPosition({ events, status, workflowId }: ForkSource): number {
     default:
       throw new InvalidArgumentError({
         field: "fork.from",
-        expected: `the key of an operation or an index: nothing has failed in ${JSON.stringify(workflowId)}`,
+        expected: `the key of an operation or an index (--from on the command line): nothing has failed in ${JSON.stringify(workflowId)}`,
         found: "undefined",
       });
   }

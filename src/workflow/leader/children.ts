@@ -5,7 +5,7 @@
  * Invariant: no operation of a fork is dispatched while a child that its function has reached has a placeholder. So a signal reaches the restarted child, not the one that is
  * still cleaning up, and the fork's end closes all its children.
  */
-import { hasUnadopted, isUnadopted } from "../../machine/adoption.ts";
+import { hasUnadopted, isResumeCancelled, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
@@ -93,7 +93,9 @@ export class ChildAdoptions {
     const child = { workflowId: copied.workflowId, runNumber: copied.runNumber, policy };
     const command = { type: "ChildAdopt", ...refOf(slot), key, child, restart } as const;
     if (this.#owner.term !== term) return;
-    if (!isCancelled && fork?.inherited.resumesChildren === true) await this.#resume(slot, command);
+    if (fork?.inherited.resumesChildren !== true) this.#propose(slot, command);
+    else if (!isCancelled) await this.#resume(slot, command);
+    else if (slot.run.cancelRequested) this.#propose(slot, { ...command, resume: { fork: null } });
     else this.#propose(slot, command);
   }
 
@@ -145,7 +147,8 @@ export class ChildAdoptions {
   #proposeAfterEnd(slot: RunSlot, command: ChildAdopt): void {
     const { workflowId } = command.child;
     const proposeAgain = (): void => {
-      if (command.resume === undefined) this.#propose(slot, command);
+      if (command.resume === undefined || isResumeCancelled(slot.run, command))
+        this.#propose(slot, command);
       else void this.#resume(slot, command);
     };
     // A later command of the same batch may have ended it.
