@@ -51,8 +51,9 @@ await before.close();
 // The corrected program is deployed.
 const mended = orderWith((price) => Math.round(Number(price.replace(",", ".")) * 100));
 await using after = await openWith(mended);
-const { done, failures } = await after.forEachRun({ status: "failed" }, (run) =>
-  run.fork({ queued: true }),
+const { done, failures } = await after.forEachRun(
+  { workflowName: "order", status: "failed" },
+  (run) => run.fork({ queued: true }),
 );
 console.log(`${done} resumed, ${failures.length} could not be resumed`);
 

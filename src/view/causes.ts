@@ -47,8 +47,10 @@ export interface BulkAnswer {
   readonly isOver: boolean;
   /** Runs for which the action succeeded. */
   readonly done: number;
-  /** Runs to which the action does not apply, and children that their parent's fork starts again. */
+  /** Runs to which the action does not apply, and children that are left to their parent. */
   readonly skipped: number;
+  /** Those of `skipped` whose parent is not in the cause, and may have made up for them. Older nodes omit it. */
+  readonly skippedChildren?: number | undefined;
   readonly refused: number;
   /** Error of the first refusal. */
   readonly refusal: string | null;
@@ -109,6 +111,7 @@ export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): st
 /** Returns texts such as `78 completed`. It leaves out the runs that failed again, because the page links to those. */
 export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
+  const { skippedChildren = 0 } = bulk;
   const isRepair = bulk.do === "fork" || bulk.do === "retry";
   const notRepaired = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
   const skipReason = isRepair ? notRepaired : "not failed";
@@ -116,7 +119,8 @@ export function bulkOutcomes(bulk: BulkAnswer): string[] {
     [completed, "completed"],
     [running, "in progress"],
     [isRepair ? done - completed - running - failedAgain : 0, "ended otherwise"],
-    [skipped, `skipped (${skipReason})`],
+    [skipped - skippedChildren, `skipped (${skipReason})`],
+    [skippedChildren, "skipped (a parent may have made up for the failure: fork or dismiss by id)"],
     [refused, `refused (${refusal})`],
   ] as const;
   return counts.filter(([count]) => count > 0).map(([count, text]) => `${count} ${text}`);

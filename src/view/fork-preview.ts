@@ -21,6 +21,12 @@ export interface ForkPreviewAnswer {
   readonly isComplete: boolean;
   /** Number of runs, children included, whose end has started an `onFailure` workflow. */
   readonly failureHandlers: number;
+  /** Number of `runs` whose parent is not among them, and may have made up for their failure. */
+  readonly handledChildren: number;
+  /** Number of such children that the repair of a cause would skip. They are not among `runs`. */
+  readonly skippedChildren: number;
+  /** Number of children that are no longer stored, and may start over. */
+  readonly missingChildren: number;
   /** Number of runs whose fork would be refused. */
   readonly refused: number;
   /** The first reason; only its code for a caller who may not see values. */
@@ -40,7 +46,25 @@ export function previewTexts(preview: ForkPreviewAnswer): {
     return `${workflowName} / ${what}${count === 1 ? "" : ` (${count} times)`}`;
   });
   const undone = `An onFailure workflow was started for ${handled}. A fork keeps the steps that it may have undone.`;
+  const { handledChildren, skippedChildren, missingChildren } = preview;
+  const note = (count: number, one: string, many: string): string[] =>
+    count > 0 ? [count === 1 ? one : many] : [];
   const notes = [
+    ...note(
+      handledChildren,
+      "The parent of 1 run may have made up for its failure, with a refund or another child. A fork does the work regardless.",
+      `The parents of ${handledChildren} runs may have made up for their failures, with a refund or another child. A fork does the work regardless.`,
+    ),
+    ...note(
+      skippedChildren,
+      "1 child would be skipped: its parent may have made up for the failure. Fork or dismiss it by its id.",
+      `${skippedChildren} children would be skipped: their parents may have made up for the failures. Fork or dismiss them by their ids.`,
+    ),
+    ...note(
+      missingChildren,
+      "1 child is no longer stored, and may start over and repeat all its steps.",
+      `${missingChildren} children are no longer stored, and may start over and repeat all their steps.`,
+    ),
     ...(failureHandlers > 0 ? [undone] : []),
     ...(refused > 0 ? [`${refused} of ${runs} would be refused: ${refusal}`] : []),
     ...(isComplete

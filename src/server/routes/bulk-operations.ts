@@ -6,6 +6,7 @@ import { randomUUID } from "node:crypto";
 import { eachConcurrently } from "../../api/bulk.ts";
 import { RaftworkError } from "../../errors/index.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -56,11 +57,13 @@ export class BulkOperations {
     const finished = this.list().filter(({ isOver }) => isOver);
     for (const old of finished.slice(RETAINED_MAX - 1)) this.#all.delete(old.id);
     const operation = new BulkOperation(id, call, runs.length);
+    const ids = new Set<string>();
+    if (body.do === "fork") for (const { workflowId } of runs) ids.add(workflowId);
     this.#all.set(id, operation);
     const isOpen = (): boolean => !this.#isClosed && node.core.lifecycle === "open";
     void eachConcurrently(runs.values(), CONCURRENCY, async (run) => {
       if (!isOpen()) return;
-      await operation.repair(run, call);
+      await operation.repair(run, call, ids);
       // A run that is skipped may have needed no I/O.
       await node.pause();
     });
@@ -81,7 +84,7 @@ export class BulkOperation {
   readonly #failed: ListedName[] = [];
   /** Runs that were still open at the last report. */
   readonly #open = new Set<Repaired>();
-  readonly #counts = { done: 0, skipped: 0, refused: 0, completed: 0 };
+  readonly #counts = { done: 0, skipped: 0, skippedChildren: 0, refused: 0, completed: 0 };
   readonly #fixed: Pick<BulkAnswer, "nodeId" | "startedAt" | "matched">;
   #refusal: { readonly code: string; readonly message: string } | null = null;
 
@@ -98,8 +101,12 @@ export class BulkOperation {
     return done + skipped + refused === this.#fixed.matched;
   }
 
-  /** Applies the action to one run. Never rejects. */
-  async repair({ workflowId, runNumber, startedAt }: ListedName, call: BulkCall): Promise<void> {
+  /** Applies the action to one run. `ids` has all runs that are to be forked. Never rejects. */
+  async repair(
+    { workflowId, runNumber, startedAt }: ListedName,
+    call: BulkCall,
+    ids: ReadonlySet<string>,
+  ): Promise<void> {
     const { node, client } = call;
     const name = { workflowId, runNumber };
     try {
@@ -111,9 +118,11 @@ export class BulkOperation {
       const applies =
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
-          : needsLook === "failed" && !(action === "fork" && isLeftToParent(node, name));
-      if (!applies || found?.startedAt !== startedAt) {
+          : needsLook === "failed";
+      const parentId = applies && action === "fork" ? answeringParent(node, name) : undefined;
+      if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
+        if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
         return;
       }
       const run = client.runAt(name);
@@ -189,9 +198,25 @@ function checkConfirmed(
   throw new RequestRefusedError({ status: 409, expected, found: `${count}, with new failures` });
 }
 
-/** True for a child whose parent has failed or was forked. The parent's fork restarts or resumes the child, so forking both would do its work twice. */
-export function isLeftToParent(node: ServedNode, name: RunName): boolean {
+/**
+ * Returns the workflow id of the parent that answers for a failed child: it has received the error,
+ * or has failed, was cancelled or was forked. It may have made up for the child, or its fork does
+ * the child's work, so a fork of the child may do that work twice.
+ */
+export function answeringParent(node: ServedNode, name: RunName): string | undefined {
+  const { reader } = node.core.group;
   const link = parentOf(node, name);
-  const parent = link && node.core.group.reader.findRun(link.workflowId, link.runNumber);
-  return parent?.status === "failed" || parent?.forkedTo !== undefined;
+  const parent = link && reader.findRun(link.workflowId, link.runNumber);
+  if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) return undefined;
+  const { workflowId, workflowName, status, forkedTo, closedAt } = parent;
+  if (workflowName === SCHEDULE_WORKFLOW) return undefined;
+  if (status === "failed" || status === "cancelled" || forkedTo !== undefined) return workflowId;
+  // The parent hears of the child's first end, not of its forks.
+  let first = reader.findRun(name.workflowId, name.runNumber);
+  for (let number = name.runNumber - 1; number > 0; number -= 1) {
+    const source = reader.findRun(name.workflowId, number);
+    if (source?.forkedTo?.workflowId !== name.workflowId) break;
+    first = source;
+  }
+  return (first?.closedAt ?? 0) <= (closedAt ?? Infinity) ? workflowId : undefined;
 }

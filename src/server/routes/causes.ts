@@ -57,6 +57,7 @@ const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
   isOver: v.boolean(),
   done: number,
   skipped: number,
+  skippedChildren: v.optional(number),
   refused: number,
   refusal: nullableText,
   completed: number,

@@ -14,7 +14,7 @@ import type { ForkPreviewAnswer, RepeatedStep } from "../../view/fork-preview.ts
 import { operationName, rowName } from "../../view/operation-name.ts";
 import { runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { isLeftToParent } from "./bulk-operations.ts";
+import { answeringParent } from "./bulk-operations.ts";
 import { causeId, checkCauseVisible } from "./causes.ts";
 import { type Route, route } from "./route.ts";
 import { forkBody } from "./run-changes.ts";
@@ -42,6 +42,14 @@ const FORK_FROM_START: ForkRequest = {
   children: "restart",
 };
 
+const NO_COUNTS = {
+  runs: 0,
+  handledChildren: 0,
+  skippedChildren: 0,
+  refused: 0,
+  refusal: null as string | null,
+};
+
 const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
   runs: v.number(),
   repeated: v.pipe(
@@ -52,6 +60,9 @@ const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
   ),
   isComplete: v.boolean(),
   failureHandlers: v.number(),
+  handledChildren: v.number(),
+  skippedChildren: v.number(),
+  missingChildren: v.number(),
   refused: v.number(),
   refusal: v.nullable(v.string()),
 });
@@ -86,8 +97,11 @@ export const forkPreviewRoutes: readonly Route[] = [
       const input = decodeInput(body.input, "input", view.isExact);
       const { request } = await client.runAt(targetOf(call)).checkedFork({ ...body, input });
       const preview = new Preview(node);
-      await preview.add(await node.find(targetOf(call)), request);
-      return { status: 200, body: { runs: 1, ...preview.found(), refused: 0, refusal: null } };
+      const run = await node.find(targetOf(call));
+      await preview.add(run, request);
+      const isHandled = run.status !== "completed" && answeringParent(node, run) !== undefined;
+      const counts = { ...NO_COUNTS, runs: 1, handledChildren: isHandled ? 1 : 0 };
+      return { status: 200, body: { ...counts, ...preview.found() } };
     },
   }),
   route({
@@ -107,17 +121,22 @@ export const forkPreviewRoutes: readonly Route[] = [
       const { calls, reader } = node.core.group;
       await calls.readMachine(node.bounds(), () => null);
       const preview = new Preview(node);
-      const counts = { runs: 0, refused: 0, refusal: null as string | null };
+      const counts = { ...NO_COUNTS };
+      const ids = new Set(names.map(({ workflowId }) => workflowId));
       for (const name of names) {
         await node.pause();
         abortSignal.throwIfAborted();
-        const isSkipped =
-          cause !== undefined &&
-          (reader.findRun(name.workflowId, name.runNumber)?.status !== "failed" ||
-            isLeftToParent(node, name));
-        if (isSkipped) continue;
+        const status = reader.findRun(name.workflowId, name.runNumber)?.status;
+        if (cause !== undefined && status !== "failed") continue;
+        const parentId = answeringParent(node, name);
+        const handled = parentId === undefined || ids.has(parentId) ? 0 : 1;
+        if (cause !== undefined && parentId !== undefined) {
+          counts.skippedChildren += handled;
+          continue;
+        }
         if (!preview.hasCapacity()) break;
         counts.runs += 1;
+        counts.handledChildren += handled;
         await preview.add(name, { ...DEFAULT_FORK, children }).catch((error: unknown) => {
           if (!(error instanceof RaftworkError) || error.retryable) throw error;
           counts.refused += 1;
@@ -136,15 +155,18 @@ class Preview {
   /** A child may be listed beside its parent, and is forked once. */
   readonly #visited = new Set<string>();
   #isComplete = true;
-  #failureHandlers = 0;
+  readonly #counts = { failureHandlers: 0, missingChildren: 0 };
 
   constructor(node: ServedNode) {
     this.#node = node;
   }
 
-  found(): Pick<ForkPreviewAnswer, "repeated" | "isComplete" | "failureHandlers"> {
+  found(): Pick<
+    ForkPreviewAnswer,
+    "repeated" | "isComplete" | "failureHandlers" | "missingChildren"
+  > {
     const repeated = [...this.#repeated.values()];
-    return { repeated, isComplete: this.#isComplete, failureHandlers: this.#failureHandlers };
+    return { repeated, isComplete: this.#isComplete, ...this.#counts };
   }
 
   /** Call it before each run. False means that the run is left out, so the preview is incomplete. */
@@ -164,7 +186,7 @@ class Preview {
     const run = reader.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
     const { repeated, openChildren, isHandled } = await calls.previewFork(run, request);
-    if (isHandled && request.from !== 0) this.#failureHandlers += 1;
+    if (isHandled && request.from !== 0) this.#counts.failureHandlers += 1;
     for (const key of repeated) this.#count(run, key);
     const restarted = new Set(repeated.filter(isChildKey));
     if (restarted.size + openChildren.length === 0) return;
@@ -176,6 +198,7 @@ class Preview {
       const child = await family.find(run, key);
       if (child === undefined) {
         this.#isComplete = false;
+        this.#counts.missingChildren += 1;
         continue;
       }
       // An open child is adopted as it is now (machine/adoption.ts).
