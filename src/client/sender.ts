@@ -298,7 +298,9 @@ export function networkFailure(error: unknown): Attempt {
 
 /** True if a node does not know the route of a request, or request ids. It has not carried the request out. */
 export function isOlderNode({ problem }: Reply): boolean {
-  if (problem?.code === "ERR_REQUEST_REFUSED") return [404, 405].includes(problem.status);
+  // A route that exists has 404s of its own, such as for a promise that does not wait.
+  if (problem?.code === "ERR_REQUEST_REFUSED")
+    return problem.status === 405 || problem.detail.startsWith("Expected a path of the API");
   return problem?.status === 400 && problem.detail.includes("requestId in the query");
 }
 

@@ -25,7 +25,9 @@ const problem =
   (status: number, name: string, code: string, headers = {}): Answer =>
   async () => {
     const failure = { name, message: "", fields: { json: { code, retryable: true } } };
-    const body = JSON.stringify({ status, code, detail: code, failure });
+    const isRoute = status === 404 && code === "ERR_REQUEST_REFUSED";
+    const detail = isRoute ? "Expected a path of the API, found POST /api/v1/new" : code;
+    const body = JSON.stringify({ status, code, detail, failure });
     return new Response(body, {
       status,
       headers: { "content-type": "application/problem+json", ...headers },
