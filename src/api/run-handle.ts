@@ -82,7 +82,7 @@ export class RunHandle {
   readonly workflowId: string;
   readonly runNumber: number | null;
   readonly started: boolean;
-  readonly #dependencies: HandleDependencies;
+  #dependencies: HandleDependencies;
   readonly #target: HandleTarget;
 
   constructor(frame: HandleDependencies, target: HandleTarget) {
@@ -204,6 +204,14 @@ export class RunHandle {
       children,
       this.#bounds("delete", checked),
     );
+    if (this.runNumber === null) return;
+    // The next run of the id may get the same number, so no later call may reach the service.
+    const service = new Proxy(this.#dependencies.service, {
+      get: () => {
+        throw new WorkflowNotFoundError(this.#target);
+      },
+    });
+    this.#dependencies = { ...this.#dependencies, service, unwrapped: service };
   }
 
   async dismiss(options?: EndOptions): Promise<void> {

@@ -356,7 +356,7 @@ export interface WorkflowRun<
   /**
    * Deletes an ended run with its history, streams and attributes, whatever its `retention`. A handle without a `runNumber` deletes all
    * runs of the workflow id, which is then free. With `children`, its children, theirs and their `onFailure` runs are deleted too.
-   * @throws {RunNotEndedError} if one of these runs is open; nothing was deleted.
+   * @throws {RunNotEndedError} if one of these runs is open, or an open fork needs it.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *
    * @example

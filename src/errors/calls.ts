@@ -323,12 +323,16 @@ export class RunEndedError extends RaftworkError {
 export class RunNotEndedError extends RaftworkError {
   readonly code = "ERR_RUN_NOT_ENDED";
   readonly retryable = false;
-  /** Id of the open run, which may be a child. */
+  /** Id of the open run, which may be a child; or of the run that an open fork needs. */
   readonly workflowId: string;
 
-  constructor({ workflowId, call }: { workflowId: string; call: string }) {
+  constructor(options: { workflowId: string; call: string; isNeededByFork?: boolean }) {
+    const { workflowId, call, isNeededByFork = false } = options;
+    const name = JSON.stringify(workflowId);
     super(
-      `Expected an ended run of workflow ${JSON.stringify(workflowId)} for ${call}, found one that is running: cancel or terminate it first`,
+      isNeededByFork
+        ? `Expected a run of workflow ${name} that no fork needs for ${call}, found an open fork of it or of a run above it, which would do its work again: wait for that fork, or terminate it`
+        : `Expected an ended run of workflow ${name} for ${call}, found one that is running: cancel or terminate it first`,
     );
     this.workflowId = workflowId;
   }

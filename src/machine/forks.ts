@@ -15,6 +15,7 @@ import {
   decodeRequestRecord,
   encodeRunRecord,
   isOpenFailure,
+  RUN_FLAGS,
   unpackHistory,
 } from "../model/run-record.ts";
 import { historyKey, type RunName, requestKey, runKey } from "../model/state/state-keys.ts";
@@ -47,7 +48,7 @@ export function applyFork(command: RunFork, changes: BatchChanges): CommandResul
 function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   const { workflowId, forkedFrom } = command.start;
   const source = findRun(changes, forkedFrom.workflowId, forkedFrom.runNumber);
-  if (source === undefined || !isWhole(source, command)) {
+  if (source === undefined || source.flags & RUN_FLAGS.deleting || !isWhole(source, command)) {
     return startResult({ outcome: "notFound", runNumber: 0 }, null);
   }
   const { runNumber, runsKept } = readHead(changes, workflowId);

@@ -27,7 +27,9 @@ import {
   type Retention,
 } from "../model/base/limits.ts";
 import type {
+  Command,
   HeldRequests,
+  ParentRef,
   Retire,
   RetiredRequest,
   RetiredRun,
@@ -62,12 +64,15 @@ import {
 import type { KeyRange, StateRow } from "../model/state/state-reader.ts";
 import { type RowSource, readRow, readValue } from "../model/state/state-rows.ts";
 import { invariant, unreachable } from "../util/assert.ts";
+import type { MachineRun } from "./active-runs.ts";
+import { hasUnadopted, isUnadopted } from "./adoption.ts";
 import { forgetAttributes } from "./attributes.ts";
-import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
+import { APPLIED, type BatchChanges, NO_VALUE, NOT_REACHED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
+import { recordsOf } from "./forks.ts";
 import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./requests.ts";
-import { endedKey } from "./run-events.ts";
-import { readHead } from "./run-view.ts";
+import { copyOf, endedKey } from "./run-events.ts";
+import { findRun, type RunView, readHead } from "./run-view.ts";
 import { forgetStreams, type RowsLeft, rowsOfOneRetire } from "./streams.ts";
 
 /** A scan to run, in ascending key order. */
@@ -272,13 +277,28 @@ export function applyRetire(
 /** History rows that one RunDelete deletes. Fewer than a Retire, because several may be in one batch. */
 const DELETE_ROWS_MAX = 512;
 
-/** Deletes the next part of a run. Whatever remains has expired, so retention finishes the work if the caller does not. */
+/** The retention of a run whose delete has been accepted, in ms. */
+export const DELETED_RETENTION_MS = 1;
+
+/**
+ * Deletes the next part of a run, unless a fork needs it. Whatever remains has expired, so retention
+ * finishes the work if the caller does not.
+ */
 export function applyDelete(command: RunDelete, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
   const record = endedRecord(command, changes);
   if (record !== undefined) {
+    const { onlyMarks = false } = command;
+    const found = findRun(changes, run.workflowId, run.runNumber);
+    const isAccepted = record.retentionMs === DELETED_RETENTION_MS && !onlyMarks;
+    if (!isAccepted && found && isNeededByFork(found, onlyMarks, changes)) return NOT_REACHED;
+    if (onlyMarks) {
+      const flags = record.flags | RUN_FLAGS.deleting;
+      changes.putReadable(runKey(run), encodeRunRecord({ ...record, flags }));
+      return APPLIED;
+    }
     if (record.retentionMs !== null) changes.runs.deletedEarly += 1;
-    const expired = { ...record, retentionMs: 1 };
+    const expired = { ...record, retentionMs: DELETED_RETENTION_MS };
     changes.remove(endedKey(run, record));
     changes.put(endedKey(run, expired), NO_VALUE);
     changes.putReadable(runKey(run), encodeRunRecord(expired));
@@ -293,6 +313,44 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
   }
   if (command.isLast === true) recordDone(command, changes);
   return APPLIED;
+}
+
+/** Number of ancestors, and of forks of each, that `isNeededByFork` looks at. */
+const RELATIVES_MAX = 100;
+
+/**
+ * True if an open fork has yet to adopt an ended run or one of its ancestors. Without the run, the
+ * fork would do its work again. With `orChildren`, also if a fork of the run may need its children.
+ */
+function isNeededByFork(run: RunView, orChildren: boolean, changes: BatchChanges): boolean {
+  const isHeir = (fork: MachineRun): boolean =>
+    hasUnadopted(fork) || (fork.workflowId === run.workflowId && run.forkedTo !== undefined);
+  if (orChildren && openForks(run, changes).some(isHeir)) return true;
+  let child: RunView | undefined = run;
+  for (let depth = 0; depth < RELATIVES_MAX && child?.firstSeq === 0; depth += 1) {
+    const start: Command = copyOf(recordsOf(child, changes)(0)).command;
+    const parent: ParentRef | undefined = start.type === "RunStart" ? start.parent : undefined;
+    if (parent === undefined) break;
+    for (const fork of openForks(parent, changes)) {
+      const placeholder = fork.pending(parent.key);
+      if (placeholder !== undefined && isUnadopted(placeholder)) return true;
+    }
+    const { workflowId, runNumber }: RunName = parent;
+    child = findRun(changes, workflowId, runNumber) ?? findRun(changes, workflowId, null);
+  }
+  return false;
+}
+
+/** Returns the active runs with the workflow id of a run, of its newest fork, of that one's, and so on. */
+function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
+  const forks: MachineRun[] = [];
+  let name: RunName | undefined = source;
+  for (let count = 0; count < RELATIVES_MAX && name !== undefined; count += 1) {
+    const active = changes.runs.get(name.workflowId);
+    if (active !== undefined) forks.push(active);
+    name = findRun(changes, name.workflowId, name.runNumber)?.forkedTo;
+  }
+  return forks;
 }
 
 /** Dismisses a failed run. The first dismissal stays. */

@@ -517,6 +517,8 @@ export const RUN_FLAGS = {
   adoptsChildren: 256,
   /** Its start has `onFailure`. */
   hasFailureHandler: 512,
+  /** A call has begun to delete its children, so a fork of it would do their work again. */
+  deleting: 1024,
 } as const;
 
 /** The name of a flag. */

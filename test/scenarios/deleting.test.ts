@@ -1,5 +1,5 @@
 /** Goal: scenarios of deleting and dismissing ended runs. Method: one node and three, in every mode. */
-import { defineWorkflow } from "raftwork";
+import { defineQueue, defineWorkflow } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
@@ -40,6 +40,29 @@ const alert = defineWorkflow({ name: "alert", version: 1 }, async () => {});
 const card = defineWorkflow({ name: "card", version: 1, onFailure: alert }, async () => {
   throw new Error("card 4242");
 });
+const guard = defineWorkflow({ name: "guard", version: 1, onFailure: alert }, async (ctx) => {
+  await ctx.waitForSignal("go");
+});
+
+/** An order whose child or grandchild charges, and then fails until the shop is fixed. */
+function openShop() {
+  const state = { isFixed: false, charges: new Set<string>() };
+  const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx, depth: number) => {
+    if (depth > 0) return void (await ctx.runChild("pay", 0, { workflowId: "inner" }));
+    await ctx.step("charge", (step) => void state.charges.add(step.idempotencyKey));
+    const ship = () => {
+      if (!state.isFixed) throw new Error("down");
+    };
+    await ctx.step("ship", ship, { retry: { maximumAttempts: 1 } });
+    return undefined;
+  });
+  const queue = defineQueue({ name: "orders", concurrency: 1 });
+  const order = defineWorkflow({ name: "order", version: 1, queue }, async (ctx, depth: number) => {
+    await ctx.runChild(laps, 0, { workflowId: "laps" });
+    await ctx.runChild(pay, depth, { workflowId: "pay" });
+  });
+  return { state, order, workflows: [order, pay, laps] };
+}
 
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
   test("delete: a run is gone from every read, and its fork stays whole", async () => {
@@ -135,9 +158,88 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     await errorOf((await run.fork()).waitForCompletion());
     await runtime.getRun("n", { runNumber: 2 }).delete();
     expect(await run.describe()).toMatchObject({ runNumber: 1, status: "failed" });
+    expect(await errorOf(run.waitForCompletion())).toMatchObject({ code: "ERR_WORKFLOW_FAILED" });
     // What the deleted fork did is unknown, so the caller must choose the fork point.
     expect(await errorOf(run.fork())).toMatchObject({ code: "ERR_FORK_REFUSED" });
     expect(await (await run.fork({ from: 0, input: "good" })).waitForCompletion()).toBe("good");
+  });
+
+  for (const workflowId of ["order", "copy"])
+    test(`delete: refuses what the waiting fork "${workflowId}" will resume`, async () => {
+      const { state, order, workflows } = openShop();
+      await using runtime = await openIn(mode, workflows);
+      await errorOf(runtime.runWorkflow(order, 1, { workflowId: "order" }));
+      state.isFixed = true;
+      await runtime.getQueue("orders").pause();
+      const source = runtime.getRun("order", { runNumber: 1 });
+      const fork = await source.fork({ workflowId, children: "resume", queued: true });
+      for (const id of ["pay", "inner"])
+        expect(await errorOf(runtime.getRun(id).delete())).toMatchObject(NOT_ENDED);
+      expect(await errorOf(source.delete({ children: true }))).toMatchObject(NOT_ENDED);
+      expect(await runtime.countRuns({})).toBe(5);
+      await runtime.getRun("laps").delete();
+      await runtime.getQueue("orders").resume();
+      await fork.waitForCompletion();
+      expect(state.charges.size).toBe(1);
+      await source.delete({ children: true });
+      expect(await runtime.countRuns({})).toBe(1);
+    });
+
+  test("delete: of a delete with children and a fork that race, one is refused", async () => {
+    for (const turns of [0, 1, 2, 3]) {
+      const { state, order, workflows } = openShop();
+      await using runtime = await openIn(mode, workflows);
+      await errorOf(runtime.runWorkflow(order, 1, { workflowId: "order" }));
+      state.isFixed = true;
+      const run = runtime.getRun("order");
+      const fork = async () => {
+        for (let turn = 0; turn < turns; turn += 1) await runtime.getRun("laps").dismiss();
+        await run.fork({ children: "resume" });
+      };
+      const both = await Promise.allSettled([fork(), run.delete({ children: true })]);
+      await runtime.sleep("5s");
+      expect(state.charges.size).toBe(1);
+      expect(both.map(({ status }) => status)).toContain("fulfilled");
+    }
+  });
+
+  test("delete: a fork takes the children of its deleted source with it", async () => {
+    const { state, order, workflows } = openShop();
+    await using runtime = await openIn(mode, workflows);
+    await errorOf(runtime.runWorkflow(order, 1, { workflowId: "order" }));
+    state.isFixed = true;
+    await (await runtime.getRun("order").fork({ children: "resume" })).waitForCompletion();
+    await runtime.forEachRun({ status: "failed" }, (run) => run.delete());
+    await runtime.getRun("order").delete({ children: true });
+    expect((await runtime.listRuns({})).runs.map(({ workflowId }) => workflowId)).toEqual([]);
+  });
+
+  test("delete: a run of onFailure that is about to start is not left behind", async () => {
+    await using runtime = await openIn(mode, [guard, alert]);
+    const run = await runtime.startWorkflow(guard, undefined);
+    const remove = () => run.delete({ children: true });
+    const [, first] = await Promise.allSettled([
+      run.terminate(),
+      run.waitForCompletion().catch(remove),
+    ]);
+    if (first.status === "rejected") {
+      expect(first.reason).toMatchObject(NOT_ENDED);
+      await runtime.sleep("5s");
+      await remove();
+    }
+    await runtime.sleep("5s");
+    expect(await runtime.countRuns({})).toBe(0);
+  });
+
+  test("delete: the handle does not reach the next run with its id and number", async () => {
+    await using runtime = await openIn(mode, [laps]);
+    const run = await runtime.startWorkflow(laps, 0, { workflowId: "n" });
+    await run.waitForCompletion();
+    await run.delete();
+    await runtime.runWorkflow(laps, 0, { workflowId: "n" });
+    expect(await errorOf(run.waitForCompletion())).toMatchObject(NOT_FOUND);
+    expect(await errorOf(run.delete())).toMatchObject(NOT_FOUND);
+    expect(await runtime.countRuns({})).toBe(1);
   });
 
   for (const forks of [0, 1])

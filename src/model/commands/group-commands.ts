@@ -58,6 +58,8 @@ export interface RunDelete extends EndedRunCall {
   readonly holdsMore?: boolean | undefined;
   /** The call is done when this run is gone. @defaultValue false */
   readonly isLast?: boolean | undefined;
+  /** Deletes nothing, but sets the run's flag `deleting`. @defaultValue false */
+  readonly onlyMarks?: boolean | undefined;
 }
 
 /** Marks a failed run as needing no attention. */
@@ -185,6 +187,7 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | MemberChange
       atMost(RETIRE_REQUESTS_MAX, wire as unknown[], field).map((one) => id(one, field)),
     holdsMore: optional(flag),
     isLast: optional(flag),
+    onlyMarks: optional(flag),
   }),
   RunDismiss: tableForm(43, "RunDismiss", { ...ENDED_RUN_FIELDS, reason: text }),
   Retire: commandForm(23, "retire", {

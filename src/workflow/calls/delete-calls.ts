@@ -3,13 +3,15 @@
  * so a repeated command never reaches a later run with the same workflow id and number.
  *
  * A delete takes one command per run, or several for a long history. Children go before their
- * parents, so a call that is interrupted finds the rest when it is made again.
+ * parents, so a call that is interrupted finds the rest when it is made again. The parents are
+ * marked first: the log then refuses either the mark or a concurrent fork.
  */
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { handlerId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { DELETED_RETENTION_MS } from "../../machine/retention.ts";
 import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
 import { isChildKey } from "../../model/base/operation-key.ts";
 import {
@@ -20,6 +22,7 @@ import {
   type RunDismiss,
 } from "../../model/commands/command.ts";
 import { RUN_STATUSES } from "../../model/commands/command-choices.ts";
+import { decodeOutbox, outboxKey } from "../../model/commands/run-links.ts";
 import { isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
 import {
   heldOf,
@@ -30,6 +33,7 @@ import {
   statusRange,
 } from "../../model/state/state-keys.ts";
 import type { KeyRange } from "../../model/state/state-reader.ts";
+import { readValue } from "../../model/state/state-rows.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { ForkCallOptions } from "./fork-calls.ts";
 
@@ -92,6 +96,11 @@ export async function deleteRuns(
     generations.unshift(runs);
     if (!children) break;
     runs = [...(await childrenOf(runs, options)), ...(await handlerRuns(runs, options))];
+  }
+  for (const parents of generations.slice(1).toReversed()) {
+    await eachConcurrently(parents.values(), CONCURRENCY, (run) =>
+      markRun(run, requestId, bounds, options),
+    );
   }
   const last = generations.at(-1)?.pop();
   if (last === undefined) throw new WorkflowNotFoundError(target);
@@ -156,12 +165,16 @@ async function childrenOf(parents: readonly RunView[], options: Options): Promis
   return children;
 }
 
-/** Returns the runs of the `onFailure` workflows that `runs` have started. */
+/** Returns the runs of the `onFailure` workflows that `runs` have started. @throws {RunNotEndedError} */
 async function handlerRuns(runs: readonly RunView[], options: Options): Promise<RunView[]> {
   const handlers: RunView[] = [];
   for (const run of runs) {
     if ((run.flags & RUN_FLAGS.hasFailureHandler) === 0) continue;
-    for (const handler of await storedRuns(handlerId(run), options)) handlers.push(handler);
+    const workflowId = handlerId(run);
+    // A start that is still in the outbox counts as an open run.
+    if (readValue(options.applyLoop.overlay, outboxKey(run, `$${workflowId}`), decodeOutbox))
+      throw new RunNotEndedError({ workflowId, call: "delete" });
+    for (const handler of await storedRuns(workflowId, options)) handlers.push(handler);
   }
   return handlers;
 }
@@ -181,12 +194,20 @@ async function addCandidates(run: RunView, search: Search, options: Options): Pr
   const { ids, parentIds } = search;
   const starts = new Map<string, { readonly time: number; readonly isOwn: boolean }>();
   const lost = { from: Infinity, through: 0 };
+  let siblings: RunView[] | undefined;
   for (let from = 0; ; ) {
     const { events, isLast } = await options.reader.events(run, from);
     for (const { command, machineTime: time, seq } of events) {
       from = seq + 1;
-      if (command.type === "Sent" && command.outcome === "started" && isChildKey(command.key))
-        starts.set(command.key, { time, isOwn: command.runId.join() === run.runId.join() });
+      if (command.type === "Sent" && command.outcome === "started" && isChildKey(command.key)) {
+        const starter = command.runId.join();
+        // A fork inherits the children of the missing runs of its id.
+        if (command.workflowId === run.workflowId && !parentIds.has(starter)) {
+          siblings ??= await storedRuns(run.workflowId, options);
+          if (!siblings.some(({ runId }) => runId.join() === starter)) parentIds.add(starter);
+        }
+        starts.set(command.key, { time, isOwn: parentIds.has(starter) });
+      }
       if (command.type !== "ChildEnded") continue;
       const start = starts.get(command.key);
       starts.delete(command.key);
@@ -239,12 +260,41 @@ function firstParent(run: RunView, { reader }: Options): ParentRef | undefined {
   return start?.type === "RunStart" ? start.parent : undefined;
 }
 
+/** Keeps a run from being forked. @throws {RunNotEndedError} */
+async function markRun(
+  run: RunView,
+  requestId: Uint8Array,
+  bounds: CallBounds,
+  options: Options,
+): Promise<void> {
+  const { workflowId, runNumber, runId } = run;
+  const mark = { workflowId, runNumber, runId, requestId, held: [], onlyMarks: true };
+  await propose({ type: "RunDelete", ...mark }, bounds, options);
+  checkAccepted(run, options, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
+}
+
+/**
+ * Reads the outcome of a command from the run, because only the leader gets its result. Returns
+ * false if the run is gone. @throws {RunNotEndedError}
+ */
+function checkAccepted(
+  { workflowId, runNumber, runId }: RunView,
+  { applyLoop }: Options,
+  isAccepted: (run: RunView) => boolean,
+): boolean {
+  const found = applyLoop.machine.findRun(workflowId, runNumber);
+  if (found?.runId.join() !== runId.join()) return false;
+  if (isAccepted(found)) return true;
+  throw new RunNotEndedError({ workflowId, call: "delete", isNeededByFork: true });
+}
+
 async function deleteRun(
-  { workflowId, runNumber, runId, flags }: RunView,
+  run: RunView,
   call: Pick<RunDelete, "requestId" | "isLast">,
   bounds: CallBounds,
   options: Options,
 ): Promise<void> {
+  const { workflowId, runNumber, runId, flags } = run;
   const name = { workflowId, runNumber };
   const held: Uint8Array[] = [];
   if ((flags & RUN_FLAGS.holdsRequests) !== 0) {
@@ -253,7 +303,7 @@ async function deleteRun(
   do {
     const part = { held: held.splice(0, RETIRE_REQUESTS_MAX), holdsMore: held.length > 0 };
     await propose({ type: "RunDelete", ...name, runId, ...call, ...part }, bounds, options);
-  } while (options.applyLoop.machine.findRun(workflowId, runNumber)?.runId.join() === runId.join());
+  } while (checkAccepted(run, options, ({ retentionMs }) => retentionMs === DELETED_RETENTION_MS));
 }
 
 async function forEachKey(

@@ -63,7 +63,9 @@ export class RunWaits {
     const { machine } = this.#options.applyLoop;
     const active = machine.activeRun(workflowId);
     const isActive = active !== undefined && (runNumber ?? active.runNumber) === active.runNumber;
-    const run = isActive ? active : machine.targetRun(target);
+    const run =
+      (isActive ? active : machine.targetRun(target)) ??
+      (runNumber === null ? machine.remainingRun(workflowId) : undefined);
     if (run === undefined) return null;
     const wait = { call, follow, run: { workflowId, runNumber: run.runNumber } };
     if (!isTargetWorkflow(run, target)) call.reject(notTarget(target, run));

@@ -524,6 +524,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       requestId: bytes16,
       held: fc.array(bytes16, { maxLength: 3 }),
       holdsMore: fc.constant(true),
+      onlyMarks: fc.constant(true),
       isLast: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "runNumber", "requestId", "held"] },
