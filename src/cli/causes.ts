@@ -122,6 +122,8 @@ async function confirmDelete(client: ApiClient, id: string): Promise<BulkRequest
   const { count, lastFailedAt } = cause;
   await confirm("deleted", [
     oneLine(`${causePlace(cause)}: ${causeTitle(cause)}`),
+    "Children that are not in this cause stay, and so do onFailure runs.",
+    "To delete those too, use raftwork delete ID --children instead.",
     `Delete ${count === 1 ? "1 run" : `${count} runs`}, and all earlier runs of each id?`,
   ]);
   return { count, lastFailedAt };

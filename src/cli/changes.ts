@@ -1,5 +1,5 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
-import type { ForkRunRequest, StartedAnswer } from "../http/answers.ts";
+import type { ForkRunRequest, ResultAnswer, StartedAnswer } from "../http/answers.ts";
 import type { BulkRequest } from "../view/causes.ts";
 import { type ForkPreviewAnswer, previewTexts } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -59,11 +59,20 @@ export async function change(
   const { run, reason, children, json, quiet } = flags;
   const body = { reason, children };
   await forEach(workflowIds, flags, async (client, workflowId) => {
+    if (what === "dismiss") await checkFailed(client, workflowId, run);
     await client.request(runPath(workflowId, what), { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (quiet) writeIds([workflowId], false);
     else writeLines([`${oneLine(workflowId)}  ${DONE[what]}`]);
   });
+}
+
+/** @throws {CommandError} for a run that has ended in a way that a dismissal does not change. */
+async function checkFailed(client: ApiClient, id: string, run: string | undefined): Promise<void> {
+  const { status } = await client.request<ResultAnswer>(runPath(id, "result"), { query: { run } });
+  if (status === "failed" || status === "running") return;
+  const message = `Expected a failed run of ${JSON.stringify(id)} to dismiss, found one that is ${status}`;
+  throw new CommandError(message, EXIT.refused);
 }
 
 /** Starts ended runs again. @throws {CommandError} */

@@ -166,14 +166,23 @@ test("runs are dismissed and deleted, by id and by cause", async () => {
     shell.run(`printf '${answer}' | raftwork delete --cause ${cause} 2>&1; echo "exit $?"`);
   expect(await refused("")).toContain("nothing was deleted. Scripts pass --yes.\nexit 2\n");
   expect(await refused("n")).toContain("Delete 1 run, and all earlier runs of each id? [y/N] Noth");
+  expect(await refused("n")).toContain("Children that are not in this cause stay");
   expect(await refused("y")).toContain("Deleted 1 run\nexit 0\n");
   await fail(4).catch(() => {});
   expect(await shell.run(`raftwork delete --cause ${cause} --yes`)).toBe("Deleted 1 run\n");
   expect(await shell.run("raftwork list -q")).toBe("p-1\n");
+  isFixed = true;
+  await fail(5);
+  expect(await shell.run("raftwork dismiss p-5 2>&1 || echo refused")).toContain(
+    'Expected a failed run of "p-5" to dismiss, found one that is completed\nrefused\n',
+  );
 });
 
 test("promises are settled by name, and a dry run names what a fork would repeat", async () => {
   const run = await served.runtime.startWorkflow(offer, undefined, { workflowId: "o-1" });
+  expect(await shell.run('raftwork resolve o-1 prize 12 2>&1; echo "exit $?"')).toMatch(
+    /Expected one waiting promise with the name or key "prize", found .*\nexit 3\n$/,
+  );
   expect(await shell.run("raftwork resolve o-1 price 12")).toBe("o-1  resolved promise price\n");
   await expect.poll(async () => (await served.get("/runs/o-1")).text).toContain("signature");
   expect(await shell.run("raftwork reject o-1 signature torn")).toBe(

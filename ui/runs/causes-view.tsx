@@ -145,7 +145,7 @@ const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
   fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
   retry: "Each run makes its next attempt now.",
   dismiss: ACTION_LABELS.dismiss.text,
-  delete: `Earlier runs with the same ids are deleted too. ${ACTION_LABELS.delete.text}`,
+  delete: `Earlier runs with the same ids are deleted too. Children that are not in this cause stay, and so do onFailure runs. ${ACTION_LABELS.delete.text}`,
 };
 
 function BulkDialog({
