@@ -177,7 +177,7 @@ function findRemainingFork(
   return [...sources, ...origin.inherited.linkedIds].some(isParent) ? newest : undefined;
 }
 
-/** Follows a child that did not complete to its newest fork with the same workflow id. */
+/** Follows a child that did not complete to its newest fork with the same workflow id, and to what that has continued as. */
 function repairOf(
   child: RunView | undefined,
   run: MachineRun,
@@ -186,7 +186,10 @@ function repairOf(
   const to = child?.status === "completed" ? undefined : child?.forkedTo;
   if (to === undefined || to.workflowId !== child?.workflowId) return child;
   if (originOf(run, changes)?.inherited === undefined) return child;
-  return repairOf(findRun(changes, to.workflowId, to.runNumber), run, changes) ?? child;
+  let fork = findRun(changes, to.workflowId, to.runNumber);
+  while (fork?.status === "continuedAsNew")
+    fork = findRun(changes, to.workflowId, fork.runNumber + 1);
+  return repairOf(fork, run, changes) ?? child;
 }
 
 function originOf({ workflowId }: MachineRun, changes: BatchChanges): ForkOrigin | undefined {

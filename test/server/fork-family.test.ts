@@ -22,12 +22,18 @@ const late = defineWorkflow({ name: "late", version: 1 }, async (ctx) => {
   await ctx.sleep(2);
   if (!isFixed) throw new Error("too late");
 });
+const pages = defineWorkflow({ name: "pages", version: 1 }, async (ctx, page: number) => {
+  if (page === 2) return;
+  await ctx.runChild(ship);
+  await ctx.continueAsNew(2);
+});
 const CHILD = { workflowId: "child" };
 const BODIES = {
   awaits: (ctx) => ctx.runChild(ship, undefined, CHILD),
   generates: (ctx) => ctx.runChild(ship),
   // The sleep makes the child the newer run in a listing.
   nests: (ctx) => ctx.sleep(2).then(() => ctx.runChild("parent", "generates")),
+  continues: (ctx) => ctx.runChild(pages, 1, CHILD),
   refunds: (ctx) => ctx.runChild(ship, undefined, CHILD).catch(() => {}),
   "goes on": (ctx) => ctx.runChild(ship, undefined, CHILD).catch(() => ctx.sleep("1h")),
   throws: (ctx) =>
@@ -45,7 +51,7 @@ const parent = defineWorkflow({ name: "parent", version: 1, queue }, async (ctx,
 let served: Served;
 beforeEach(async () => {
   [isFixed, calls] = [false, []];
-  served = await openServed([ship, late, parent]);
+  served = await openServed([ship, late, pages, parent]);
 });
 afterEach(() => served[Symbol.asyncDispose]());
 
@@ -173,6 +179,17 @@ test.each(["resume", "restart"] as const)(
     await fail("awaits");
     await (await served.runtime.getRun("child").fork()).waitForCompletion();
     await served.runtime.getRun("child", { runNumber: 1 }).delete();
+    await (await served.runtime.getRun("parent").fork({ children })).waitForCompletion();
+    expect(calls).toEqual(["send"]);
+  },
+);
+
+test.each(["resume", "restart"] as const)(
+  "a parent receives the result of a repaired child that has continued as new: %s",
+  async (children) => {
+    await fail("continues");
+    await served.runtime.getRun("child").fork({ children: "resume" });
+    await settled();
     await (await served.runtime.getRun("parent").fork({ children })).waitForCompletion();
     expect(calls).toEqual(["send"]);
   },

@@ -263,7 +263,9 @@ function isRepaired({ childEnd: end, key }: EventSummary, options: PrepareOption
   if (end === null || newest === undefined || newest.runNumber === 1) return false;
   if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
   const { workflowId, runNumber } = newest;
-  const before = machine.findRun(workflowId, runNumber - 1);
+  let before = machine.findRun(workflowId, runNumber - 1);
+  while (before?.status === "continuedAsNew")
+    before = machine.findRun(workflowId, before.runNumber - 1);
   if (before !== undefined) return before.forkedTo?.workflowId === workflowId;
   const start = options.reader.eventAt(newest, 0)?.command;
   const { forkedFrom, parent } = start?.type === "RunStart" ? start : {};
