@@ -124,6 +124,8 @@ export interface QueueView extends QueueCounts {
   readonly record: QueueRecord;
   /** Counts for each key that has runs. */
   readonly keys: Iterable<[string, QueueCounts]> & { readonly size: number };
+  /** Machine time of the newest stored start that has a key; null if there is none. */
+  readonly keyedStartAt: number | null;
   countsOf(key: string): QueueCounts;
   /** Returns the start times of one key, or of the whole queue for null. */
   startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
@@ -155,6 +157,7 @@ class QueueState implements QueueView {
   record: QueueRecord = NOTHING_SET;
   waiting = 0;
   running = 0;
+  keyedStartAt: number | null = null;
   readonly keys: ChurnMap<string, KeyCounts> = new ChurnMap();
   readonly #starts = new StartTimes();
   readonly #startsByKey = new ChurnMap<string, StartTimes>();
@@ -192,6 +195,7 @@ class QueueState implements QueueView {
   /** Records starts. Returns the counts of all starts at this machine time. */
   recordStarts(counts: StartCounts, machineTime: number): StartCounts {
     for (const [key, count] of counts) {
+      if (key !== "") this.keyedStartAt = machineTime;
       this.#starts.add(machineTime, count);
       const ofKey = this.#startsByKey.get(key) ?? new StartTimes();
       ofKey.add(machineTime, count);
@@ -216,6 +220,7 @@ class QueueState implements QueueView {
     }
     const forgotten = this.#rows.splice(0, end);
     for (const { machineTime, counts } of forgotten) {
+      if (machineTime === this.keyedStartAt) this.keyedStartAt = null;
       this.#starts.forget(machineTime);
       for (const key of counts.keys()) {
         const ofKey = this.#startsByKey.get(key);

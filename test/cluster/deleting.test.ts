@@ -2,6 +2,7 @@
 // states are searched for the run's id and values.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
+import { defineQueue } from "../../src/index.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import type { StateRow } from "../../src/model/state/state-reader.ts";
 import { streamBackup } from "../../src/runtime/backup.ts";
@@ -87,6 +88,28 @@ test("no node and no backup has a row of a deleted run, after a snapshot and a r
   }
   await cluster.close();
 });
+
+test.each([{ leader: "n1" }, { leader: "n2" }])(
+  "an idle queue that $leader leads forgets a key once the rate limit no longer needs it",
+  async ({ leader }) => {
+    const queue = defineQueue({ name: "mail", perKey: { rate: { limit: 100, per: "10s" } } });
+    const mail = defineWorkflow({ name: "mail", version: 1, queue }, async () => {});
+    const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [mail] });
+    await cluster.leadBy("n1");
+    // More starts than one command removes.
+    for (let count = 0; count < 70; count += 1) {
+      const options = { workflowId: `mail-${count}`, queueKey: "mira" };
+      await cluster.wait(cluster.node("n1").runWorkflow(mail, undefined, options));
+      await cluster.wait(cluster.node("n1").getRun(options.workflowId).delete());
+      await cluster.advance(2);
+    }
+    await cluster.leadBy(leader);
+    expect(await familiesWith(cluster, leader, /mira/)).toEqual(["queueStarts"]);
+    await cluster.advance(11_000);
+    for (const nodeId of nodes) expect(await familiesWith(cluster, nodeId, /mira/)).toEqual([]);
+    await cluster.close();
+  },
+);
 
 test("a delete is refused while a member is older", async () => {
   const commandLevels = { ...OWN_COMMAND_LEVELS, known: 3 };

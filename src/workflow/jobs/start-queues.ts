@@ -73,6 +73,8 @@ export class StartQueues {
    * there are.
    */
   readonly #moved = new Map<ActiveRun, number>();
+  /** Machine times at which to check whether the stored keys of a queue's starts have expired. */
+  readonly #expiries = new Map<string, number>();
   #term: number | null = null;
   #isClosed = false;
   #timer: TimerHandle | null = null;
@@ -97,6 +99,7 @@ export class StartQueues {
       );
       queue.starts = (cycle?.next ?? 1) - 1;
     }
+    this.#watchAllKeys();
     this.admitChanged();
   }
 
@@ -107,6 +110,7 @@ export class StartQueues {
     this.#changed.clear();
     this.#delayed = new MinHeap();
     this.#moved.clear();
+    this.#expiries.clear();
     this.#disarm();
   }
 
@@ -152,6 +156,7 @@ export class StartQueues {
       for (const run of homeless) this.#enqueue(run);
       this.queueChanged(queue.name);
     }
+    this.#watchAllKeys();
     this.admitChanged();
   }
 
@@ -160,7 +165,10 @@ export class StartQueues {
     if (this.#changed.size === 0) return;
     const names = [...this.#changed];
     this.#changed.clear();
-    for (const name of names) this.#admit(name);
+    for (const name of names) {
+      this.#admit(name);
+      if (!this.#expiries.has(name)) this.#expireKeys(name, false);
+    }
     this.#arm();
   }
 
@@ -300,9 +308,42 @@ export class StartQueues {
     this.#options.proposals.propose({ command, term, source: "engine", owner });
   }
 
+  #watchAllKeys(): void {
+    if (this.#term === null) return;
+    for (const name of this.#options.machine().queues.names()) this.#expireKeys(name, false);
+    this.#arm();
+  }
+
+  /**
+   * Keys may name customers, and only an Admit removes expired starts, so an idle queue gets one
+   * without runs. Unless `mayPropose`, this only plans the check.
+   */
+  #expireKeys(name: string, mayPropose: boolean): void {
+    const { machine, registry, proposals, machineTimeNow } = this.#options;
+    const view = machine().queues.get(name);
+    const term = this.#term;
+    if (view === undefined || view.keyedStartAt === null || term === null) return;
+    const limits = view.record.limits ?? registry.limitsOf(name);
+    if (limits === undefined) return;
+    const windowMs = windowOf(limits);
+    const dueAt = view.keyedStartAt + windowMs;
+    if (!mayPropose || dueAt > machineTimeNow()) {
+      this.#expiries.set(name, dueAt);
+      return;
+    }
+    const command = encodeCommand({ type: "Admit", queue: name, runs: [], windowMs });
+    // One Admit removes a bounded number of starts.
+    const proposalSettled = ({ type }: ProposalOutcome): void => {
+      if (type === "committed") this.#expireKeys(name, false);
+      this.#arm();
+    };
+    proposals.propose({ command, term, source: "engine", owner: { proposalSettled } });
+  }
+
   /** Sets the timer for the earliest deadline. */
   #arm(): void {
     let first = this.#delayed.lowest ?? Infinity;
+    for (const dueAt of this.#expiries.values()) first = Math.min(first, dueAt);
     for (const { dueAt, dueKeys } of this.#queues.values()) {
       first = Math.min(first, dueAt, dueKeys.lowest ?? Infinity);
     }
@@ -334,6 +375,11 @@ export class StartQueues {
       const run = this.#delayed.take();
       if (run !== undefined) this.#dueAt(run, at);
       at = this.#delayed.lowest ?? Infinity;
+    }
+    for (const [name, dueAt] of Array.from(this.#expiries)) {
+      if (dueAt > now) continue;
+      this.#expiries.delete(name);
+      this.#expireKeys(name, true);
     }
     for (const queue of this.#queues.values()) {
       const { name, waiting, dueKeys } = queue;
