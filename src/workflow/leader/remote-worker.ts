@@ -159,7 +159,9 @@ export class RemoteWorker implements StepWorker {
   /** Assigns an attempt to the worker. */
   assign(attempt: RemoteAttempt): void {
     this.#waiting.push(attempt);
-    this.sendAssignments();
+    // The node has left since it was chosen, as while the attempt's start was being recorded.
+    if (this.#isOver) queueMicrotask(() => this.#loseAttempts());
+    else this.sendAssignments();
   }
 
   /** Sends the waiting assignments, or requests a lease token. */
