@@ -31,7 +31,8 @@ describeModes(withPostgres(MODES), (mode, test) => {
       await run.signal("add", 2);
       expect(await run.query("total")).toBe(2 * at);
     }
-    await run.describe();
+    // The last signal's step may still be on its way to the log.
+    while (!(await eventsOf(run)).includes("Checkpoint step:note#4")) await run.describe();
     const before = await eventsOf(run);
     const answers = await Promise.all(
       Array.from({ length: 1000 }, (_, factor) => run.query("times", factor)),
