@@ -223,6 +223,7 @@ export class MessageReader extends protobuf.Reader {
     if (length < 0x80) this.pos += 1;
     else length = this.size();
     const start = this.pos;
+    // Throws the error of protobufjs for a field that is cut off.
     if (start + length > this.len) this.skip(length);
     this.pos = start + length;
     this.memory ??= this.buf.buffer;

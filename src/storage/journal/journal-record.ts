@@ -290,7 +290,7 @@ function partRecord(
     firstIndex: entries[0]?.index ?? 0,
     entries: entries.map((entry) => {
       const type = ENTRY_TYPES.indexOf(entry.type);
-      if (type < 0) invariant(false, `entry ${entry.index} has the unknown type ${entry.type}`);
+      invariant(type >= 0, () => `entry ${entry.index} has the unknown type ${entry.type}`);
       const checksum = (entryChecksum(group, entry) ^ mask) >>> 0;
       checksums.push(checksum);
       return { term: entry.term, type, length: entry.data.length, checksum };
