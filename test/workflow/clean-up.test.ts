@@ -557,6 +557,60 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect((await world.end()).log).toEqual(["charge", "release", "undo charge"]);
   });
 
+  describe("a saga waits for the clean-up of a branch that", () => {
+    type Wait = (saga: Saga, status: { set(value: string): Promise<unknown> }) => Promise<unknown>;
+
+    test.each<[string, Wait]>([
+      ["asks for a marker", (saga) => saga.patched("new")],
+      ["assigns a variable", (_, status) => status.set("shipping")],
+      ["assigns twice", (_, status) => status.set("packing").then(() => status.set("shipping"))],
+      [
+        "assigns a variable when it is cancelled",
+        (saga, status) => saga.sleep("1d").catch(() => status.set("releasing")),
+      ],
+    ])("%s", async (_, wait) => {
+      const world = new World();
+      await world.start(async (ctx) => {
+        const status = await ctx.replicatedVar("status", "open");
+        const ship = async (saga: Saga, name: string): Promise<void> => {
+          try {
+            await (name === "unlock" ? ship(saga, "release") : wait(saga, status));
+            await saga.step("ship", world.effect("ship"));
+          } finally {
+            if (name === "unlock") await status.set("unlocking");
+            await saga.scope(name, (scope) => scope.step(name, world.effect(name, 50)), {
+              shield: true,
+            });
+          }
+        };
+        await ctx.saga("order", async (saga) => {
+          await world.do(saga, "charge");
+          await Promise.all([ship(saga, "unlock"), Promise.reject(new Error("no address"))]);
+        });
+      });
+      expect((await world.end()).log).toEqual(["charge", "release", "unlock", "undo charge"]);
+    });
+  });
+
+  test("a saga compensates although the code around it keeps assigning a variable", async () => {
+    const world = new World();
+    await world.start(async (ctx) => {
+      const count = await ctx.replicatedVar("count", 0);
+      const counting = async (): Promise<void> => {
+        while (count.value < 50) await count.update((value) => value + 1);
+        await ctx.step("count", world.effect("counted"));
+      };
+      let counted: Promise<void> | undefined;
+      const order = ctx.saga("order", async (saga) => {
+        await world.do(saga, "charge");
+        counted = counting();
+        throw new Error("no address");
+      });
+      await order.catch(() => counted);
+    });
+    expect((await world.end()).log).toEqual(["charge", "undo charge", "counted"]);
+  });
+
   test("a warning names a saga's step whose last attempt timed out", async () => {
     const world = new World();
     const options = { ...ONCE, timeout: 100 };

@@ -11,6 +11,9 @@ import type { Operation } from "./operation.ts";
 import { isPatchKey } from "./patches.ts";
 import type { Scope } from "./scope.ts";
 
+/** How many assignments in a row a saga waits for. They may come from the code around it, which must not keep it from compensating. */
+const ASSIGNMENTS_MAX = 16;
+
 /** The part that sagas and runs share. */
 abstract class CleanUp {
   /** The open sagas inside it, at any depth. */
@@ -116,7 +119,7 @@ export class SagaCleanUp extends CleanUp {
     let sagas = [...this.sagas].filter(({ scope }) => !this.#isCleanUp(scope));
     do {
       this.cancelSagas(sagas, error);
-      await this.until(() => this.isQuiet);
+      await this.#untilQuiet();
       sagas = [...this.sagas];
     } while (sagas.length > 0);
   }
@@ -130,6 +133,8 @@ export class SagaCleanUp extends CleanUp {
   }
 
   protected owes(): boolean {
+    // A marker is never cancelled, so a branch that asks for one reaches its clean-up after the answer.
+    if (this.executor.patches.isOpen) return true;
     // An assignment belongs to the scope of its variable, but shielded clean-up in the saga may be waiting for it.
     const { cleanUp } = this.executor;
     const isShielding = some(
@@ -142,6 +147,16 @@ export class SagaCleanUp extends CleanUp {
       if (operation.isInner) return false;
       return operation.scope.cancelledBy !== null || this.#isCleanUp(operation.scope);
     });
+  }
+
+  /** A branch that awaits an assignment reaches its clean-up after the commit. */
+  async #untilQuiet(): Promise<void> {
+    for (let left = ASSIGNMENTS_MAX; ; left -= 1) {
+      await this.until(() => this.isQuiet);
+      const assigned = left === 0 ? null : this.executor.cleanUp.assigned();
+      if (assigned === null) return;
+      await assigned;
+    }
   }
 
   #isAround({ path }: Scope): boolean {
@@ -164,6 +179,10 @@ export class RunCleanUp extends CleanUp {
   readonly shields: Set<Scope> = new Set();
   /** The first failed saga whose error reached nobody. It fails the run. */
   failure: SagaFailedError | null = null;
+  /** The newest assignment to a variable, while it is pending. Assignments are committed in order. */
+  lastAssignment: Operation | null = null;
+  /** What waits for an assignment. */
+  readonly #wakes = new Map<Operation, (() => void)[]>();
 
   /** True while a shielded scope is open inside a cancelled one. */
   get isShielding(): boolean {
@@ -178,6 +197,28 @@ export class RunCleanUp extends CleanUp {
       return;
     }
     this.failure ??= error;
+  }
+
+  /** Resolves when the assignments made so far are committed. Returns null if none is pending. */
+  assigned(): Promise<void> | null {
+    const last = this.lastAssignment;
+    if (last === null) return null;
+    const wakes = this.#wakes.get(last) ?? [];
+    this.#wakes.set(last, wakes);
+    return new Promise((resolve) => wakes.push(resolve));
+  }
+
+  /** Called when an operation of the run is no longer pending. */
+  taken(operation: Operation): void {
+    const isAssignment = operation.work.type === "assign";
+    if (isAssignment) {
+      if (operation === this.lastAssignment) this.lastAssignment = null;
+      for (const wake of this.#wakes.get(operation) ?? []) wake();
+      this.#wakes.delete(operation);
+    }
+    if (isAssignment ? this.shields.size > 0 : isPatchKey(operation.key))
+      for (const saga of this.sagas) saga.changed();
+    this.changed();
   }
 
   /** Cancels the saga with this path, unless it is ending anyway. */

@@ -64,6 +64,8 @@ export class OperationTable {
     this.#pending.set(key, operation);
     for (let { saga } = scope; saga !== null; saga = saga.outer) saga.operations.add(operation);
     if (!operation.isInner) this.awaitable += 1;
+    if (this.cleanUp !== null && operation.work.type === "assign" && operation.outlivesCancel)
+      this.cleanUp.lastAssignment = operation;
     this.offer(operation);
   }
 
@@ -98,10 +100,7 @@ export class OperationTable {
       saga.operations.delete(operation);
       saga.changed();
     }
-    if (this.cleanUp === null) return operation;
-    if (operation.work.type === "assign" && this.cleanUp.shields.size > 0)
-      for (const saga of this.cleanUp.sagas) saga.changed();
-    this.cleanUp.changed();
+    this.cleanUp?.taken(operation);
     return operation;
   }
 
