@@ -119,7 +119,7 @@ async function previewCause(cause: string, flags: ForkFlags): Promise<void> {
   const body = { cause, children: flags.children };
   const preview = await client.request<ForkPreviewAnswer>("/forks/preview", { body });
   const { runs } = preview;
-  if (runs === 0) {
+  if (runs === 0 && !preview.skippedChildren) {
     throw new CommandError(
       `No runs of the cause ${cause} can be forked; see raftwork causes`,
       EXIT.notFound,

@@ -48,10 +48,14 @@ const offer = defineWorkflow({ name: "offer", version: 1 }, async (ctx) => {
   });
 });
 
+const book = defineWorkflow({ name: "book", version: 1 }, async (ctx) => {
+  await ctx.runChild(print, 1).catch(() => {});
+});
+
 let served: Served;
 let shell: Shell;
 beforeEach(async () => {
-  served = await openServed([cart, letter, print, offer]);
+  served = await openServed([cart, letter, print, offer, book]);
   shell = new Shell(served.server.url);
 });
 afterEach(async () => {
@@ -197,4 +201,13 @@ test("promises are settled by name, and a dry run names what a fork would repeat
     "1 run  No completed step would run again.\n",
   );
   expect(await served.runtime.countRuns({})).toBe(1);
+});
+
+test("a dry run says why it would skip every run of a cause", async () => {
+  isFixed = false;
+  await served.runtime.runWorkflow(book);
+  const cause = "$(raftwork causes | tail -1 | cut -d' ' -f1)";
+  expect(await shell.run(`raftwork fork --cause ${cause} --dry-run`)).toMatch(
+    /^0 runs .*\n1 child would be skipped: its parent may have made up/,
+  );
 });
