@@ -195,6 +195,33 @@ test.each(["resume", "restart"] as const)(
   },
 );
 
+test("a cause that is resumed while it is being deleted repeats no step", async () => {
+  const { runtime } = served;
+  for (let count = 0; count < 20; count += 1) await runtime.startWorkflow(parent, "generates");
+  await settled();
+  [isFixed, calls] = [true, []];
+  const cause = await causeIn("ship");
+  const deleting = served.post<BulkAnswer>("/bulk", { filter: { cause }, do: "delete" });
+  await repair(cause);
+  const report = async () => (await served.get(`/bulk/${(await deleting).body.id}`)).body;
+  await expect.poll(report).toMatchObject({ isOver: true, matched: 40 });
+  await settled();
+  expect(calls).not.toContain("charge");
+});
+
+test("a bulk repair leaves a child to the fork of its deleted parent", async () => {
+  const { runtime } = served;
+  const first = await fail("generates");
+  isFixed = false;
+  await runtime.getRun("parent").fork();
+  await settled();
+  await runtime.getRun("parent", { runNumber: 1 }).delete();
+  [isFixed, calls] = [true, []];
+  await repair(await causeIn("ship"));
+  await settled();
+  expect([calls, (await runtime.getRun(first).describe()).status]).toEqual([["send"], "failed"]);
+});
+
 test("a preview says that a deleted child starts over", async () => {
   await fail("awaits");
   await served.runtime.getRun("child").delete();

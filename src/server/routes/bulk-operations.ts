@@ -27,6 +27,7 @@ interface Repaired extends RunName {
 /** Outcomes in the audit log. The route alone does not say what was done to a run. */
 const OUTCOMES = { fork: "done", retry: "done", dismiss: "dismissed", delete: "deleted" } as const;
 
+type WorkflowIds = Pick<ReadonlySet<string>, "has">;
 type BulkCall = RouteCall<unknown, BulkRequest>;
 
 /** The bulk operations of one node. */
@@ -57,15 +58,22 @@ export class BulkOperations {
     const finished = this.list().filter(({ isOver }) => isOver);
     for (const old of finished.slice(RETAINED_MAX - 1)) this.#all.delete(old.id);
     const operation = new BulkOperation(id, call, runs.length);
-    const ids = new Set<string>();
-    if (body.do === "fork") for (const { workflowId } of runs) ids.add(workflowId);
+    const byId = new Map<string, ListedName>();
+    if (body.do === "fork" || body.do === "delete")
+      for (const run of runs) byId.set(run.workflowId, run);
     this.#all.set(id, operation);
     const isOpen = (): boolean => !this.#isClosed && node.core.lifecycle === "open";
-    void eachConcurrently(runs.values(), CONCURRENCY, async (run) => {
+    const repair = async (run: ListedName): Promise<void> => {
       if (!isOpen()) return;
-      await operation.repair(run, call, ids);
+      await operation.repair(run, call, byId);
       // A run that is skipped may have needed no I/O.
       await node.pause();
+    };
+    const parent = (run: RunName): ListedName | undefined =>
+      isOpen() ? byId.get(parentOf(node, run)?.workflowId ?? "") : undefined;
+    const each = body.do === "delete" ? parentsFirst(parent, repair) : repair;
+    eachConcurrently(runs.values(), CONCURRENCY, each).catch((error: unknown) => {
+      node.core.logger.error({ err: error }, "a bulk operation failed");
     });
     return operation;
   }
@@ -101,11 +109,11 @@ export class BulkOperation {
     return done + skipped + refused === this.#fixed.matched;
   }
 
-  /** Applies the action to one run. `ids` has all runs that are to be forked. Never rejects. */
+  /** Applies the action to one run. `ids` has all runs that are to be forked or deleted. Never rejects. */
   async repair(
     { workflowId, runNumber, startedAt }: ListedName,
     call: BulkCall,
-    ids: ReadonlySet<string>,
+    ids: WorkflowIds,
   ): Promise<void> {
     const { node, client } = call;
     const name = { workflowId, runNumber };
@@ -119,7 +127,7 @@ export class BulkOperation {
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
           : needsLook === "failed";
-      const parentId = applies && action === "fork" ? answeringParent(node, name) : undefined;
+      const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
         if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
@@ -189,6 +197,30 @@ export class BulkOperation {
   }
 }
 
+/**
+ * Returns a function that deletes each run once, after its parent. A parent that outlived its child
+ * could be forked, and would start the child over.
+ */
+function parentsFirst(
+  findParent: (run: ListedName) => ListedName | undefined,
+  remove: (run: ListedName) => Promise<void>,
+): (run: ListedName) => Promise<void> {
+  const started = new Map<ListedName, Promise<void>>();
+  return (run) => {
+    const chain = new Set<ListedName>();
+    let above: ListedName | undefined = run;
+    // Reused ids can form a cycle.
+    for (; above && !started.has(above) && !chain.has(above); above = findParent(above))
+      chain.add(above);
+    let done = (above && started.get(above)) ?? Promise.resolve();
+    for (const one of [...chain].reverse()) {
+      done = done.then(() => remove(one));
+      started.set(one, done);
+    }
+    return done;
+  };
+}
+
 function checkConfirmed(
   { count, lastFailedAt }: CauseAnswer,
   confirmed: NonNullable<BulkRequest["confirmed"]>,
@@ -201,13 +233,20 @@ function checkConfirmed(
 /**
  * Returns the workflow id of the parent that answers for a failed child: it has received the error,
  * or has failed, was cancelled or was forked. It may have made up for the child, or its fork does
- * the child's work, so a fork of the child may do that work twice.
+ * the child's work, so a fork of the child may do that work twice. A parent that is no longer
+ * stored counts if it is among `forked`: it may have been forked just before it was deleted.
  */
-export function answeringParent(node: ServedNode, name: RunName): string | undefined {
+export function answeringParent(
+  node: ServedNode,
+  name: RunName,
+  forked?: WorkflowIds,
+): string | undefined {
   const { reader } = node.core.group;
   const link = parentOf(node, name);
-  const parent = link && reader.findRun(link.workflowId, link.runNumber);
-  if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) return undefined;
+  if (link === undefined) return undefined;
+  const parent = reader.findRun(link.workflowId, link.runNumber);
+  if (!parent || Buffer.compare(parent.runId, link.runId) !== 0)
+    return forked?.has(link.workflowId) === true ? link.workflowId : undefined;
   const { workflowId, workflowName, status, forkedTo, closedAt } = parent;
   if (workflowName === SCHEDULE_WORKFLOW) return undefined;
   if (status === "failed" || status === "cancelled" || forkedTo !== undefined) return workflowId;

@@ -128,7 +128,7 @@ export const forkPreviewRoutes: readonly Route[] = [
         abortSignal.throwIfAborted();
         const status = reader.findRun(name.workflowId, name.runNumber)?.status;
         if (cause !== undefined && status !== "failed") continue;
-        const parentId = answeringParent(node, name);
+        const parentId = answeringParent(node, name, ids);
         const handled = parentId === undefined || ids.has(parentId) ? 0 : 1;
         if (cause !== undefined && parentId !== undefined) {
           counts.skippedChildren += handled;
