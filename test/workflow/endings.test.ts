@@ -241,3 +241,27 @@ test("in a cluster with members of version 0.1.0, runs start and end as in that 
   expect(start?.rules ?? 0).toBe(0);
   expect(end?.allSeen ?? false).toBe(false);
 });
+
+test("a step runs once if its result is committed together with a signal for a late handler", async () => {
+  const calls: string[] = [];
+  const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+    const charge = (name: string, takesMs: number) =>
+      ctx.step(name, async () => {
+        calls.push(name);
+        await new Promise<void>((resolve) => node.scheduler.setTimeout(resolve, takesMs));
+      });
+    ctx.onSignal("late", (handler) => handler.sleep(50));
+    await Promise.race([charge("a", 2), charge("b", 6)]);
+  });
+  const node = await Harness.open({ workflows: [workflow] });
+  const run = await node.start(workflow);
+  node.log.commitsAtOnce = false;
+  await node.advance(4);
+  const signalled = run.signal("late");
+  await node.advance(4);
+  node.log.commitsAtOnce = true;
+  node.log.commit();
+  await node.wait(signalled);
+  await node.wait(run.waitForCompletion());
+  expect(calls).toEqual(["a", "b"]);
+});

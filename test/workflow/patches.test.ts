@@ -194,3 +194,26 @@ test("the recorded history of a run that ended in the old branch can be replayed
   const report = await replayHistory(workflowOf(after), history as never);
   expect(report).toEqual({ events: 2, mismatches: [] });
 });
+
+test.each([5, 15, 25, 35])(
+  "a step beside a marker runs once, if it ends after %d ms and commits come every 10",
+  async (ms) => {
+    const calls: string[] = [];
+    const workflow = workflowOf((ctx) => {
+      const charge = (name: string, takesMs: number) =>
+        ctx.step(name, async () => {
+          calls.push(name);
+          await new Promise<void>((resolve) => node.scheduler.setTimeout(resolve, takesMs));
+        });
+      return Promise.all([charge("a", 5).then(() => ctx.patched("new")), charge("b", ms)]);
+    });
+    const node = await Harness.open({ workflows: [workflow], manual: true });
+    const ended = node.start(workflow).then((run) => run.waitForCompletion());
+    for (let commit = 0; commit < 10; commit += 1) {
+      await node.advance(10);
+      node.log.commit();
+    }
+    await node.wait(ended);
+    expect(calls).toEqual(["a", "b"]);
+  },
+);

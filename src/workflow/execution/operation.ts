@@ -209,6 +209,8 @@ export class Operation {
   stoppedBy: Error | null = null;
   /** Returns true while this node must not start the step; null for most. See `GraphSupport.hold`. */
   isHeld: (() => boolean) | null = null;
+  /** Set on the leader when its outcome is in the history, which the function may not have consumed yet. */
+  isCommitted = false;
   readonly #hooks: OperationHooks | undefined;
   readonly #resolve: (value: unknown) => void;
   readonly #reject: (error: unknown) => void;

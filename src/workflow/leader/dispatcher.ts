@@ -229,6 +229,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Called when the operation is settled in the state; drops its task. */
   settled(slot: RunSlot, key: string): void {
     slot.tasks.delete(key);
+    // It stays pending until the function consumes the event, and must not get another task.
+    const operation = this.term === null ? undefined : slot.executor?.operations.get(key);
+    if (operation !== undefined) operation.isCommitted = true;
   }
 
   /** Called when the run has ended. */
@@ -359,7 +362,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const verdicts = records?.size === 0 ? signals.verdict && [signals.verdict] : (records ?? []);
     lead.hasUndispatched = verdicts !== null;
     for (const operation of verdicts ?? operations) {
-      if (!operation.isSettled) this.#task(slot, operation);
+      if (!operation.isSettled && !operation.isCommitted) this.#task(slot, operation);
     }
   }
 
