@@ -182,7 +182,7 @@ async function checkForksAbove(run: RunView, options: PrepareOptions): Promise<v
     for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
       const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
       if (fork === undefined || !(await takesOver(fork, key, options.reader))) {
-        const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child`;
+        const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
         throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
       }
       to = fork.forkedTo;
