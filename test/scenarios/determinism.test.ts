@@ -34,11 +34,11 @@ describeModes(CLUSTER_MODES, (mode, test) => {
   });
 
   test("scenario 120: a non-durable await visibly blocks the run, and does not fail it", async () => {
-    // Like a raw fetch or timer, but the test decides when it settles.
-    const { promise: foreign, resolve: comes } = deferred();
+    // Like a raw fetch or timer, of which each replay makes its own, but the test decides when it settles.
+    const fetches: (() => void)[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => 1);
-      await foreign;
+      await new Promise<void>((resolve) => fetches.push(resolve));
       await ctx.step("second", () => 2);
     });
     await using runtime = await openIn(mode, [workflow]);
@@ -49,7 +49,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(error.message).toContain("step:first#0");
     expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
     // Nothing is thrown into the function; its later calls have no effect.
-    comes();
+    for (const settle of fetches) settle();
     await runtime.sleep("1m");
     expect(runtime.executions("second")).toBe(0);
     expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:first#0"]);
@@ -112,9 +112,9 @@ describeModes(CLUSTER_MODES, (mode, test) => {
   test("scenario 121: a step that mutates the function's variables is detected as a result mismatch", async () => {
     const workflow = defineWorkflow({ name: "closure", version: 1 }, async (ctx) => {
       let written = 0;
-      await ctx.step("writes", () => {
-        written += 1;
-      });
+      await ctx.step("writes", () => void (written += 1), { runOn: "leader" });
+      await ctx.replicatedVar("written", written);
+      await ctx.sleep("1s");
       await ctx.step("after", () => 2);
       return written;
     });
@@ -125,9 +125,10 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     const written = await runtime.runWorkflow(workflow);
     await runtime.sleep("1m");
     // The live function sees what its step wrote. A replay runs no step and gets a different result, as a follower does.
-    // On PostgreSQL the step runs on a follower, so the leader's function does not see the write.
-    expect(written).toBe(mode.replay === "always" || mode.cluster?.log === "postgres" ? 0 : 1);
-    expect(found).toEqual(mode.name === "M5" ? ["result"] : []);
+    expect(written).toBe(mode.replay === "always" ? 0 : 1);
+    // A follower on PostgreSQL reads the last step together with the end, so its function never returns.
+    const ends = mode.cluster?.log === "postgres" ? [] : ["result"];
+    expect(found).toEqual(mode.name === "M5" ? ["var:written#0", ...ends] : []);
   });
 
   test("scenario 123: state that two runs share outside the function is detected by replay", async () => {

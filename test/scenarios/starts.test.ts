@@ -238,12 +238,12 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     await using runtime = await openIn(mode, [echo]);
     const from = runtime.now();
     const run = await runtime.startWorkflow(echo, 1, {
-      startDelay: "2s",
+      startDelay: "20s",
       runTimeout: "1m",
       attributes: { customer: "ada" },
       memo: { note: "x", when: new Date(5) },
     });
-    await runtime.sleep("1s");
+    await runtime.sleep("10s");
     expect(runtime.executions("echo")).toBe(0);
     await runtime.restart();
     expect(await run.describe()).toMatchObject({
@@ -252,7 +252,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       memo: { note: "x", when: new Date(5) },
     });
     expect(await run.waitForCompletion()).toBe(1);
-    expect(runtime.now() - from).toBeGreaterThanOrEqual(2000);
+    expect(runtime.now() - from).toBeGreaterThanOrEqual(20_000);
     expect(runtime.executions("echo")).toBe(1);
   });
 });
