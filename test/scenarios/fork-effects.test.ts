@@ -707,4 +707,23 @@ describeModes(MODES, (mode, test) => {
     await runtime.startWorkflow("w", undefined, { workflowId: "w" });
     await expectRefusal(runtime, /step:pay#0/);
   });
+
+  test("fork: is refused if retries have made parallel steps look sequential", async () => {
+    const ledger = new Ledger("pay 2");
+    const options = { retry: { initialInterval: "1m" }, compensate: () => {} } as const;
+    const workflow = flow((ctx) =>
+      ctx.saga("payouts", async (saga) => {
+        const pay = async (n: number): Promise<void> => {
+          const reserve = ({ attempt }: StepContext): void => {
+            if (n === 2 && attempt < 3) throw new Error("busy");
+          };
+          await saga.step(`reserve ${n}`, reserve, options);
+          await saga.step("pay", ledger.step(`pay ${n}`), ONCE);
+        };
+        await Promise.all([saga.sleep("1s").then(() => pay(1)), pay(2)]);
+      }),
+    );
+    await using runtime = await started(mode, workflow);
+    await expectRefusal(runtime, /step:pay#0/);
+  });
 });

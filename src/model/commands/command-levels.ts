@@ -168,6 +168,9 @@ export const ENVIRONMENT_LEVEL = 4;
 /** From this level on, a leader proposes an update with the input that its validation returns. */
 export const CHECKED_INPUT_LEVEL = 4;
 
+/** Level of `Checkpoint.calledAtMs`. */
+export const CALLED_AT_LEVEL = 4;
+
 /** Level of `Send.knownAt`. */
 export const KNOWN_AT_LEVEL = 4;
 

@@ -28,6 +28,8 @@ export interface Checkpoint extends RunRef {
   readonly outcome: Outcome;
   /** Duration of the step attempt that produced the outcome, in ms; never 0. */
   readonly tookMs?: number | undefined;
+  /** Machine time at which the step was called, if other events came before that attempt started; never 0. */
+  readonly calledAtMs?: number | undefined;
 }
 
 /** Records the start of a step attempt before it runs. Not a history event. */
@@ -194,10 +196,10 @@ type RunCommand =
 export const RUN_FORMS: FormsOf<RunCommand> = {
   Checkpoint: commandForm(2, "checkpoint", {
     message: raftwork.Checkpoint,
-    toWire: ({ workflowId, runId, key, outcome, tookMs = 0 }: Checkpoint) =>
+    toWire: ({ workflowId, runId, key, outcome, tookMs = 0, calledAtMs = 0 }: Checkpoint) =>
       outcome.type === "value"
-        ? { workflowId, runId, key, value: outcome.payload, tookMs }
-        : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs },
+        ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs }
+        : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs },
     fromWire: checkpointFromWire,
   }),
   StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
@@ -298,6 +300,11 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
+  if (wire.calledAtMs) {
+    const calledAtMs = uint64(wire.calledAtMs, "Checkpoint.calledAtMs");
+    const took = tookMs === 0 ? null : { tookMs };
+    return { type: "Checkpoint", workflowId, runId, key, outcome, ...took, calledAtMs };
+  }
   if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome };
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
 }

@@ -11,7 +11,7 @@ export interface EventSummary {
   readonly key: string;
   /** Machine time in ms. */
   readonly time: number;
-  /** Start time of the attempt that this event ends; equal to `time` if unknown. */
+  /** When the step was called, or else when the attempt that this event ends started; equal to `time` if unknown. */
   readonly startedAt: number;
   /** The error of the operation, or the one that ended the run. */
   readonly failure: Failure | null;
@@ -46,7 +46,7 @@ export function summarize({ seq, machineTime: time, command }: RunEvent): EventS
     type: command.type,
     key: "key" in command ? command.key : "",
     time,
-    startedAt: time - tookMs,
+    startedAt: (command.type === "Checkpoint" ? command.calledAtMs : undefined) ?? time - tookMs,
     failure: failureIn(end ?? command),
     outcome: outcomeIn(command),
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",

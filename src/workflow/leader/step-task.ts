@@ -12,6 +12,7 @@
 import { createHash } from "node:crypto";
 import type { PendingOperation } from "../../machine/effects.ts";
 import { type Failure, ID_BYTES, type Outcome } from "../../model/commands/command.ts";
+import { CALLED_AT_LEVEL } from "../../model/commands/command-levels.ts";
 import type { NotStartedReason, StepAssignment } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
@@ -104,6 +105,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #hasRows = false;
   /** Duration of the latest attempt; 0 if unknown. */
   #tookMs = 0;
+  /** True if the run had events between the call and the start of the latest attempt. */
+  #hasStartedLate = false;
   /** Created on the first heartbeat; most steps have none. */
   #beats: Heartbeats | null = null;
   /** Resolves when the heartbeat that was proposed last is committed, or never will be. */
@@ -534,6 +537,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#newest = number;
     this.#recordedAttempt = null;
     this.#tookMs = 0;
+    this.#hasStartedLate = this.slot.run.lastSeq > this.operation.calledAfterSeq;
     const owner = this.#owner;
     const work = this.#work;
     owner.attemptStarted(this);
@@ -588,10 +592,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { run, runId } = this.slot;
     const { key } = this.operation;
     const tookMs = reportedDuration(this.#tookMs, this.#owner);
+    // A fork must know that the step ran beside those events, not after them.
+    const isLate = this.#hasStartedLate && this.#owner.knownLevel >= CALLED_AT_LEVEL;
+    const calledAtMs = isLate ? this.operation.calledAt : undefined;
     // No spread, because this runs for every step.
     const { workflowId } = run;
     this.#owner.propose(
-      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs },
+      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs },
       this,
       this,
     );

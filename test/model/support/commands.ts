@@ -268,7 +268,7 @@ const sentCall = fc.oneof(
 export const command: fc.Arbitrary<Command> = fc.oneof(
   start,
   fc.record<Checkpoint>(
-    { type: fc.constant("Checkpoint" as const), ...ref, key, outcome, tookMs },
+    { type: fc.constant("Checkpoint" as const), ...ref, key, outcome, tookMs, calledAtMs: tookMs },
     { requiredKeys: ["type", "workflowId", "runId", "key", "outcome"] },
   ),
   fc.record<StepAttemptStarted>(
