@@ -9,6 +9,7 @@ import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes
 
 type Pay = (ctx: WorkflowContext, amount: number, outer: WorkflowContext) => Promise<unknown>;
 
+const REFUSED = "ERR_UPDATE_REFUSED";
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
 function account(exclusive: boolean, pay: Pay): AnyWorkflow {
@@ -46,6 +47,40 @@ function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
 const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
 
 describeModes(CALL_MODES, (mode, test) => {
+  test("an update that was refused when its turn came stays refused in a fork", async () => {
+    let isFixed = false;
+    const debits: unknown[] = [];
+    const workflow = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+      ctx.onSignal("busy", { exclusive: true, handle: (scoped) => scoped.sleep("1m") });
+      ctx.onUpdate("pay", {
+        exclusive: true,
+        validate: (amount) => {
+          if (!isFixed && amount === 1) throw new Error("over the limit");
+        },
+        handle: (scoped, amount) => scoped.step("debit", () => debits.push(amount) && amount),
+      });
+      const open = (): void => {
+        if (!isFixed) throw new Error("down");
+      };
+      try {
+        await ctx.step("open", open, ONCE);
+      } finally {
+        await ctx.sleep("1h");
+      }
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await runtime.sleep("1m");
+    await runtime.getRun("a").signal("busy");
+    expect([await outcome(runtime, 1), await outcome(runtime, 2)]).toEqual([REFUSED, 2]);
+    await errorOf(runtime.getRun("a").waitForCompletion());
+    isFixed = true;
+    const fork = await runtime.getRun("a").fork();
+    expect([await outcome(runtime, 3), await outcome(runtime, 1)]).toEqual([3, REFUSED]);
+    await fork.waitForCompletion();
+    expect([...new Set(debits)]).toEqual([2, 3]);
+  });
+
   for (const [at, style] of [...STYLES, ...STYLES].entries()) {
     const exclusive = at < STYLES.length;
     test(`forks stop a cancelled handler that ${style} (exclusive: ${exclusive})`, async () => {

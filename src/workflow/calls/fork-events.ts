@@ -1,6 +1,7 @@
 /** What the planning of a fork needs to know about each event of a history. */
 import { type Command, decodeCommand, type Failure } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
 import { answerOf, isPatchKey } from "../execution/patches.ts";
 
 /** The parts of an event that a fork needs. */
@@ -15,7 +16,7 @@ export interface EventSummary {
   readonly startedAt: number;
   /** The error of the operation, or the one that ended the run. */
   readonly failure: Failure | null;
-  /** Status of an ended child, outcome of a call to another run, or "patched" for a marker that was true; otherwise null. */
+  /** Status of an ended child, outcome of a call to another run, "patched" for a marker that was true, or "refused" for a validator that threw; otherwise null. */
   readonly outcome: string | null;
   /** Name of a signal or an update; otherwise empty. */
   readonly name: string;
@@ -31,6 +32,8 @@ export interface EventSummary {
 
 /** Matches the key of a step. */
 export const STEP: RegExp = /(?:^|\/)step:[^/]*$/;
+/** Matches the key of a validator's verdict on an update. */
+const VERDICT = /^condition:[^/]*$/;
 const ACCEPTED: ReadonlySet<string | null> = new Set(["started", "existing", "done"]);
 
 /** Summarizes an event. */
@@ -60,8 +63,11 @@ export function summarize({ seq, machineTime: time, command }: RunEvent): EventS
 function outcomeIn(command: Command): string | null {
   if (command.type === "Sent") return command.outcome;
   if (command.type === "ChildEnded") return command.status;
-  if (command.type !== "Checkpoint" || !isPatchKey(command.key)) return null;
-  return answerOf(command.key, command.outcome) === false ? null : "patched";
+  if (command.type !== "Checkpoint") return null;
+  const { key, outcome } = command;
+  if (isPatchKey(key)) return answerOf(key, outcome) === false ? null : "patched";
+  const isVerdict = VERDICT.test(key) && outcome.type === "value";
+  return isVerdict && !isUndefinedPayload(outcome.payload) ? "refused" : null;
 }
 
 function failureIn(command: Command): Failure | null {

@@ -90,12 +90,18 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const isRunning = status === "running";
   const open = new Set<string>();
   const kept: EventSummary[] = [];
-  const { cancelled, answers } = droppedUpdates(from === null ? events : [], place, keeps);
+  const { cancelled, answers, refusals } = droppedUpdates(
+    from === null ? events : [],
+    place,
+    keeps,
+  );
   let hasDropped = false;
   let hasDroppedUpdate = false;
   for (const event of events) {
     const { seq, type, key, outcome } = event;
     let isKept = seq < place || keeps(event) || answers.has(event);
+    // Verdicts are keyed by their number, which a dropped update shifts.
+    isKept ||= refusals.has(event) && keepSignals && !hasDroppedUpdate;
     if (!isKept && type === "ChildEnded" && open.has(key)) {
       // A cancelled child may have been cancelled with its parent, which adoption finds out.
       const isResumed = resumes(source, choices, key) && outcome !== "completed";
@@ -135,13 +141,18 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
 /**
  * Finds the updates that a cancellation ended. Failed ones after the fork point are left out. Of the
  * others the fork keeps the answer, which stops the handler; but a failed handler that has had an
- * effect must go on. `answers` says where the update of each is.
+ * effect must go on. `answers` says where the update of each is. `refusals` are the verdicts that
+ * callers were told, so the fork must not validate those updates again.
  */
 function droppedUpdates(
   events: readonly EventSummary[],
   place: number,
   keeps: Resumption["keeps"],
-): { readonly cancelled: Set<string>; readonly answers: Map<EventSummary, "copied" | "later"> } {
+): {
+  readonly cancelled: Set<string>;
+  readonly answers: Map<EventSummary, "copied" | "later">;
+  readonly refusals: Set<EventSummary>;
+} {
   const cancelSeq = events.find(({ type }) => type === "Cancel")?.seq ?? Infinity;
   const acting = events.filter((event) => isEffect(event) || isCompensation(event));
   const begun = new Set(acting.flatMap(({ key }) => pathsAround(key)));
@@ -153,8 +164,11 @@ function droppedUpdates(
   const unfinished = new Set(kept.flatMap(({ key }) => pathsAround(key)));
   const cancelled = new Set<string>();
   const answers = new Map<EventSummary, "copied" | "later">();
+  const refusals = new Set<EventSummary>();
   for (const event of events.slice(place)) {
-    const { seq, type, key, failure, request } = event;
+    const { seq, type, key, failure, request, outcome } = event;
+    const isRefusal = type === "Checkpoint" && outcome === "refused";
+    if (isRefusal && seq < cancelSeq && cancelled.size === 0) refusals.add(event);
     if (type !== "UpdateCompleted") continue;
     if (failure === null) {
       // The handler may have caught the cancellation.
@@ -168,7 +182,7 @@ function droppedUpdates(
     if (isCancellation || isDropped) cancelled.add(request);
     if (isDropped && copied.has(request)) answers.set(event, "copied");
   }
-  return { cancelled, answers };
+  return { cancelled, answers, refusals };
 }
 
 /** Returns the keys of the completed steps and accepted calls whose results a fork does not have. */
