@@ -524,6 +524,25 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(cause).toBeInstanceOf(SagaFailedError);
     });
 
+    test.each([
+      { where: "the function", status: "failed" },
+      { where: "a handler that catches it", status: "completed" },
+    ])("while a handler outlasts the function, in $where: $status", async ({ where, status }) => {
+      const world = new World();
+      const book = async (ctx: Context): Promise<void> => {
+        await ctx.scope("booking", (scope) => booking(scope, 1), { timeout: 200 });
+      };
+      await world.start(async (ctx) => {
+        const isOwn = where === "the function";
+        ctx.onSignal("note", async (handler) => {
+          await (isOwn ? handler.sleep("1m") : book(handler).catch(() => {}));
+        });
+        await Promise.race([ctx.sleep(100), ...(isOwn ? [book(ctx)] : [])]);
+      });
+      await world.node.wait(world.run.signal("note"));
+      expect((await world.end()).status).toBe(status);
+    });
+
     test("but not where the function catches it", async () => {
       const world = new World();
       await world.start((ctx) => Promise.allSettled([booking(ctx, 0), booking(ctx, 1)]));

@@ -12,7 +12,7 @@ import { isInstance } from "../../../model/failure.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { StepWork } from "../operation.ts";
 import { suppressUnhandled } from "../promise-listeners.ts";
-import { countedAs, type Scope } from "../scope.ts";
+import { countedAs, handlersAround, type Scope } from "../scope.ts";
 import { notedForAgents } from "./agent-support.ts";
 import { runScope } from "./scope-and-map.ts";
 import { assertFunction, ScopeOperations } from "./scope-operations.ts";
@@ -201,7 +201,9 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
 /** True if the error of a saga comes too late to change how the function, or the saga around it, ends. */
 function isTooLate({ executor, scope }: ScopeOperations): boolean {
   for (let { saga } = scope; saga !== null; saga = saga.outer) if (saga.isLeft) return true;
-  return executor.call.isCleaningUp;
+  // A handler that is still running can catch only the errors of its own sagas.
+  const { isCleaningUp, hasEnded } = executor.call;
+  return isCleaningUp || (hasEnded && handlersAround(scope) === 0);
 }
 
 /** Never settles. Not `NEVER`, which would keep its listeners in memory. */
