@@ -284,7 +284,7 @@ const KEPT_BY_HEIRS: ReadonlySet<string> = new Set([
   "Cancel",
 ]);
 
-/** Derives a request id that is unique to this run. */
-function mixed(requestId: Uint8Array, runId: Uint8Array): Uint8Array {
+/** Derives a request id that is unique to this run. Applied twice, it returns the original. */
+export function mixed(requestId: Uint8Array, runId: Uint8Array): Uint8Array {
   return requestId.map((byte, at) => byte ^ (runId[at] ?? 0));
 }

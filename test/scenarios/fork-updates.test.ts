@@ -2,7 +2,7 @@
  * Goal: what the caller of an update is told stays true through a cancellation and a fork. Method:
  * a payment is cancelled at several points; one node and three, in every mode.
  */
-import { type AnyWorkflow, defineWorkflow, type WorkflowContext } from "raftwork";
+import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes.ts";
@@ -47,6 +47,40 @@ function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
 const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
 
 describeModes(CALL_MODES, (mode, test) => {
+  test("an update that has succeeded survives forks that are cancelled in their queue", async () => {
+    let isFixed = false;
+    const queue = defineQueue({ name: "accounts", concurrency: 1 });
+    const workflow = defineWorkflow({ name: "account", version: 1, queue }, async (ctx) => {
+      const balance = await ctx.replicatedVar("balance", 100);
+      ctx.onUpdate("pay", {
+        exclusive: true,
+        validate: () => {},
+        handle: (_, amount) => balance.update((left) => left - (amount as number)),
+      });
+      const open = (): void => {
+        if (!isFixed) throw new Error("down");
+      };
+      try {
+        await ctx.step("open", open, ONCE);
+      } finally {
+        await ctx.sleep("1h");
+      }
+      return balance.value;
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    await runtime.startWorkflow("account", undefined, { workflowId: "a" });
+    await runtime.sleep("1m");
+    expect(await outcome(runtime, 30)).toBe(70);
+    await errorOf(runtime.getRun("a").waitForCompletion());
+    isFixed = true;
+    await runtime.getQueue("accounts").pause();
+    for (let forks = 0; forks < 2; forks += 1) {
+      await runtime.getRun("a").fork({ queued: true });
+      await cancel(runtime);
+    }
+    expect(await (await runtime.getRun("a").fork()).waitForCompletion()).toBe(70);
+  });
+
   test("an update that was refused when its turn came stays refused in a fork", async () => {
     let isFixed = false;
     const debits: unknown[] = [];

@@ -10,6 +10,7 @@ import {
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
 import { HANDLED_ENDS } from "../../machine/failure-handlers.ts";
+import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import { compensatedSaga } from "../../model/base/operation-key.ts";
@@ -272,6 +273,22 @@ function isRepaired({ childEnd: end, key }: EventSummary, options: PrepareOption
   return forkedFrom?.workflowId === workflowId && parent?.key === key;
 }
 
+/** Returns the updates that a fork has taken over under a new id, because their callers had their results. */
+function answeredUpdates(
+  { workflowId, runId }: RunView,
+  { start, events }: Pick<PlannedFork, "start" | "events">,
+  { applyLoop }: PrepareOptions,
+): Set<string> {
+  const inherited = start.forkedFrom?.inherited;
+  const runIds = inherited === undefined ? [] : [runId, ...inherited.linkedIds];
+  const isRenamed = ({ updateId }: EventSummary): boolean =>
+    updateId !== null &&
+    runIds.some((id) =>
+      applyLoop.machine.updateRequest({ workflowId, requestId: mixed(updateId, id) }),
+    );
+  return new Set(events.filter(isRenamed).map(({ request }) => request));
+}
+
 /** A fork before it is encoded for a command level. */
 interface PreparedFork {
   readonly command: RunFork;
@@ -307,7 +324,8 @@ async function prepareFork(
   const repaired = new Set(
     events.filter((event) => isDefault && isRepaired(event, options)).map(({ key }) => key),
   );
-  const source = { ...run, events, graph, copiedThrough, repaired };
+  const answeredBefore = answeredUpdates(run, { start, events }, options);
+  const source = { ...run, events, graph, copiedThrough, repaired, answeredBefore };
   const plan = planFork(source, { ...request, hasSameInput });
   const runId = options.ids.id16();
   const command = commandOf({ run, start, events, plan, request, runId, hasSameInput }, options);

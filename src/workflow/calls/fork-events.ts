@@ -22,6 +22,8 @@ export interface EventSummary {
   readonly name: string;
   /** Identifies an update and its answer; otherwise empty. */
   readonly request: string;
+  /** The request id of an update; otherwise null. */
+  readonly updateId: Uint8Array | null;
   /** The request id of a signal with a `signalId`; otherwise null. */
   readonly signalId: Uint8Array | null;
   /** The run that made the event; undefined for what was sent to it. */
@@ -54,6 +56,7 @@ export function summarize({ seq, machineTime: time, command }: RunEvent): EventS
     outcome: outcomeIn(command),
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",
     request: isUpdate ? command.requestId.join() : "",
+    updateId: command.type === "Update" ? command.requestId : null,
     signalId: command.type === "Signal" && command.keepId === true ? command.requestId : null,
     runId: "runId" in command ? command.runId : undefined,
     childEnd: end,

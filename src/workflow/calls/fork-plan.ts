@@ -31,6 +31,8 @@ export interface ForkSource {
   readonly copiedThrough: number;
   /** Keys of the children that were forked after they had failed. */
   readonly repaired: ReadonlySet<string>;
+  /** The updates whose callers have their results from an earlier run. No fork drops them. */
+  readonly answeredBefore: ReadonlySet<string>;
   /** Null unless the run is a graph. `undoesEarlierRuns`: it carries compensations of the runs that it continues. */
   readonly graph: { readonly undoesEarlierRuns: boolean } | null;
 }
@@ -91,7 +93,7 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const open = new Set<string>();
   const kept: EventSummary[] = [];
   const { cancelled, answers, refusals } = droppedUpdates(
-    from === null ? events : [],
+    { ...source, events: from === null ? events : [] },
     place,
     keeps,
   );
@@ -145,7 +147,7 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
  * callers were told, so the fork must not validate those updates again.
  */
 function droppedUpdates(
-  events: readonly EventSummary[],
+  { events, answeredBefore }: ForkSource,
   place: number,
   keeps: Resumption["keeps"],
 ): {
@@ -169,7 +171,7 @@ function droppedUpdates(
     const { seq, type, key, failure, request, outcome } = event;
     const isRefusal = type === "Checkpoint" && outcome === "refused";
     if (isRefusal && seq < cancelSeq && cancelled.size === 0) refusals.add(event);
-    if (type !== "UpdateCompleted") continue;
+    if (type !== "UpdateCompleted" || answeredBefore.has(request)) continue;
     if (failure === null) {
       // The handler may have caught the cancellation.
       if (seq > cancelSeq && place <= cancelSeq && !unfinished.has(`${key}/`))
