@@ -59,7 +59,11 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   "39a055e": SECOND_EXAMPLES,
   eb20337d: [
     // Nearly the same programs as those of 39a055e.
-    ...SECOND_EXAMPLES.map((example) => ({ ...example, isLong: true })),
+    ...SECOND_EXAMPLES.map((example) => ({
+      ...example,
+      ...(example.name === "18-nightly-report" && { prints: "to Ada: sales on 2026-03-30 were 1100" }),
+      isLong: true,
+    })),
     { name: "22-traces", prints: "  start process_order" },
     { name: "23-web-shop", prints: "201 order taken", isLong: true, needsTsx: true },
     { name: "25-replay", prints: "5 runs in flight: 3 the same", isLong: true },
