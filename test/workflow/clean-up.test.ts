@@ -291,6 +291,25 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(await world.end()).toMatchObject({ status: "failed", log: ["charge", "undo charge"] });
     });
 
+    test("lets a branch clean up whose next step is refused while a sibling still runs", async () => {
+      const world = new World();
+      const pack = async (saga: Saga): Promise<void> => {
+        await saga.step("lock", world.effect("lock", 200));
+        try {
+          await saga.step("pack", world.effect("pack"));
+        } finally {
+          const unlock = (scope: Saga) => scope.step("unlock", world.effect("unlock"));
+          await saga.scope("tidy", unlock, { shield: true });
+        }
+      };
+      await world.start((ctx) =>
+        ctx.saga("order", (saga) =>
+          Promise.all([world.do(saga, "charge", { ms: 500 }), pack(saga), world.fail(saga, 100)]),
+        ),
+      );
+      expect((await world.end()).log).toEqual(["lock", "unlock", "charge", "undo charge"]);
+    });
+
     test("waits for the clean-up of its children, and starts no new one", async () => {
       const world = new World();
       const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, name: string) =>

@@ -99,9 +99,13 @@ export class SagaCleanUp extends CleanUp {
   /** Returns the error for a step or a call to another run that may not start, because this saga or one around it has failed. */
   refusal(operation: Operation): CancelledError | null {
     const { type } = operation.work;
-    if (type !== "step" && type !== "send") return null;
-    if (this.#leftWith !== null && !this.#isCleanUp(operation.scope)) return this.#leftWith;
-    return this.outer?.refusal(operation) ?? null;
+    return type === "step" || type === "send" ? this.refusalIn(operation.scope) : null;
+  }
+
+  /** The same for any step in a scope. */
+  refusalIn(scope: Scope): CancelledError | null {
+    if (this.#leftWith !== null && !this.#isCleanUp(scope)) return this.#leftWith;
+    return this.outer?.refusalIn(scope) ?? null;
   }
 
   /** Stops what is in progress in the saga, and resolves when it may compensate. */

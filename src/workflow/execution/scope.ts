@@ -62,7 +62,7 @@ export class Scope {
   readonly #parent: Scope | null;
   readonly #segment: string;
   readonly #isShielded: boolean;
-  /** Shielded, and opened inside a cancelled scope. */
+  /** Shielded, and opened inside a cancelled scope or a saga that has failed. */
   readonly #isCleanUp: boolean;
   readonly #isTimed: boolean;
   readonly #counts = new Map<string, number>();
@@ -86,7 +86,9 @@ export class Scope {
     this.#parent = parent;
     this.#segment = options?.segment ?? "";
     this.#isShielded = options?.isShielded ?? false;
-    this.#isCleanUp = this.#isShielded && parent?.cancelledBy !== null;
+    this.#isCleanUp =
+      this.#isShielded &&
+      (parent?.cancelledBy !== null || (parent.saga?.refusalIn(parent) ?? null) !== null);
     this.#isTimed = options?.isTimed ?? false;
     this.saga = parent?.saga ?? null;
     this.path = parent === null ? "" : `${parent.path}${this.#segment}/`;
@@ -105,7 +107,7 @@ export class Scope {
 
   /**
    * Returns what protects this scope from a cancellation, between it and `top`. `cleanUp`: an open shielded scope that was opened after
-   * the cancellation. `shield`: one that was opened before it.
+   * the cancellation, or after its saga failed. `shield`: one that was opened before it.
    */
   shieldBelow(top: Scope | null): "cleanUp" | "shield" | null {
     if (this === top || this.#parent === null) return null;
