@@ -109,6 +109,26 @@ describe("a run takes the old branch", () => {
     expect(result).toEqual([0, 1, 2, 3].flatMap((at) => [false, at]));
   });
 
+  test("before a condition of a parallel branch is evaluated", async () => {
+    const flow =
+      (isNew: boolean): Body =>
+      async (ctx) => {
+        const seen: string[] = [];
+        const note = async (): Promise<void> => {
+          if (isNew && (await ctx.patched("change"))) return;
+          seen.push("note");
+        };
+        const waiting = ctx.condition(() => seen.length > 0).then(() => seen.push("condition"));
+        seen.push("start");
+        await Promise.all([note(), waiting]);
+        await ctx.step("charge", () => 1);
+        await ctx.sleep("1h");
+        return seen;
+      };
+    const { result } = await change({ before: flow(false), after: flow(true) }, { forMs: 60_000 });
+    expect(result).toEqual(["start", "note", "condition"]);
+  });
+
   test("of two concurrently checked markers that were both added later", async () => {
     const before: Body = (ctx) =>
       Promise.all([ctx.step("a", () => 1), ctx.step("b", () => 2)]).then(async (both) => {

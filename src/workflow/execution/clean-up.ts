@@ -137,8 +137,6 @@ export class SagaCleanUp extends CleanUp {
   }
 
   protected owes(): boolean {
-    // A marker is never cancelled, so a branch that asks for one reaches its clean-up after the answer.
-    if (this.executor.patches.isOpen) return true;
     // An assignment belongs to the scope of its variable, but shielded clean-up in the saga may be waiting for it.
     const { cleanUp } = this.executor;
     const isShielding = some(
@@ -214,14 +212,12 @@ export class RunCleanUp extends CleanUp {
 
   /** Called when an operation of the run is no longer pending. */
   taken(operation: Operation): void {
-    const isAssignment = operation.work.type === "assign";
-    if (isAssignment) {
+    if (operation.work.type === "assign") {
       if (operation === this.lastAssignment) this.lastAssignment = null;
       for (const wake of this.#wakes.get(operation) ?? []) wake();
       this.#wakes.delete(operation);
+      if (this.shields.size > 0) for (const saga of this.sagas) saga.changed();
     }
-    if (isAssignment ? this.shields.size > 0 : isPatchKey(operation.key))
-      for (const saga of this.sagas) saga.changed();
     this.changed();
   }
 

@@ -328,7 +328,9 @@ export class RunExecutor implements TurnTaker {
     if (this.#state === "waitingForKey") this.#owner.waitsForKey(this);
     if (this.#state !== "turn") return;
     this.#state = "evaluating";
-    this.#evaluated = this.#conditions?.evaluate() ?? null;
+    // Without the marker, the code after it would have run in this turn, so its answer comes first.
+    const isAsking = this.#patches?.isOpen === true && this.call.rules >= 2;
+    this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
     // A predicate may have caused its own run to be dropped.
     if (this.#halted) return;
     if (this.#evaluated === null && this.fork !== null) this.#kept = this.fork.take();
