@@ -237,3 +237,23 @@ test.each([5, 15, 25, 35])(
     expect(calls).toEqual(["a", "b"]);
   },
 );
+
+test("a handler that asks for a marker is finished after the function has returned", async () => {
+  const handled: number[] = [];
+  const workflow = workflowOf(async (ctx) => {
+    ctx.onSignal<number>("item", {
+      exclusive: true,
+      handle: async (handler, item) => {
+        await handler.patched(`change-${item}`);
+        await handler.step("note", () => handled.push(item));
+        await handler.sleep("1m");
+      },
+    });
+    await ctx.sleep("1s");
+  });
+  const node = await Harness.open({ workflows: [workflow] });
+  const run = await node.start(workflow);
+  for (const item of [1, 2, 3]) await node.wait(run.signal("item", item));
+  await node.wait(run.waitForCompletion(), HOUR);
+  expect(handled).toEqual([1, 2, 3]);
+});

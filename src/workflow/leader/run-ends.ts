@@ -33,6 +33,7 @@ import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import { NO_MORE_SIGNALS_KEY } from "../execution/function-execution.ts";
+import { isPatchKey } from "../execution/patches.ts";
 import { hasListener, isAwaited } from "../execution/promise-listeners.ts";
 import type { Registry } from "../execution/registry.ts";
 import type {
@@ -219,6 +220,8 @@ export class RunEnds {
 export function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
+    // The leader is about to answer a marker.
+    if (isPatchKey(key)) return false;
     // An operation that lost a race is not awaited.
     if (work.type !== "wait" && hasListener(promise)) return false;
     // A durable promise can be settled until the run ends.
