@@ -61,7 +61,9 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     // Nearly the same programs as those of 39a055e.
     ...SECOND_EXAMPLES.map((example) => ({
       ...example,
-      ...(example.name === "18-nightly-report" && { prints: "to Ada: sales on 2026-03-30 were 1100" }),
+      ...(example.name === "18-nightly-report" && {
+        prints: "to Ada: sales on 2026-03-30 were 1100",
+      }),
       isLong: true,
     })),
     { name: "22-traces", prints: "  start process_order" },
