@@ -8,7 +8,8 @@
  *   start with the run's workflow id finds it, whatever its workflow version.
  * - 2: a variable shows an assignment at once. A saga, a graph and a run wait for the clean-up that they owe. A scope that is cancelled
  *   gets no more messages. An update that arrives before its handler is validated when its turn comes. A marker is answered before any
- *   further event. A buffered signal goes to its wait after the turn, and not to one that has lost a race against any context call.
+ *   further event or condition. A buffered signal goes to its wait after the turn, and not to one that has lost a race against any
+ *   context call.
  *
  * The leader's decisions need no rule, because they are in the history.
  */
