@@ -1,5 +1,12 @@
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { defineConfig, type Plugin } from "vitest/config";
+
+// The npm scripts choose a suite with `--mode`, because cmd.exe cannot set a variable for one command.
+// Tests and their child processes read the variables.
+const { mode } = parseArgs({ options: { mode: { type: "string" } }, strict: false }).values;
+if (mode === "slow" || mode === "full") process.env["RAFTWORK_SLOW"] = "1";
+if (mode === "full") process.env["RAFTWORK_FULL"] = "1";
 
 // A file's suffix decides its suite. Each suite includes the one before it.
 const isSlow = process.env["RAFTWORK_SLOW"] === "1";
