@@ -163,6 +163,11 @@ describe("layers", () => {
     expect(wrong).toEqual([]);
   });
 
+  test("code asks for replay rules and command levels by name, not by number", () => {
+    const byNumber = /(?:[rR]ules|[kK]nownLevel|[cC]ommandLevel)(?: \?\? 0\))? [<>]=? \d/;
+    expect(sources.filter((path) => byNumber.test(read(path)))).toEqual([]);
+  });
+
   test("raft, model and machine do no I/O and have no clock, no randomness, no async", () => {
     const pure = sources.filter((path) => PURE.includes(folder(path)));
     const wrong = findings(pure, (file) => {

@@ -151,7 +151,7 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       isRefusal(call.output) ? { type: "json", value: call.output } : toModelOutput(call);
   }
   // The SDK awaits this hook, which under earlier rules would change the order in which concurrent agents create their steps.
-  if (support.rules < 2) return durable;
+  if (!support.rules.guardsAgentTools) return durable;
   durable.onInputAvailable = function (this: unknown, call) {
     if (this === durable) sdkCalls.add(call.toolCallId);
     return onInputAvailable?.call(this, call);

@@ -2,7 +2,8 @@
  * Background jobs of a cluster node. The leader manages membership, watches for missing definitions and detects unresponsive nodes. Every
  * member publishes its workflows and command level, and restricts proposals to the commands that all members know.
  */
-import { FIRST_COMMAND_LEVEL } from "../model/commands/command-levels.ts";
+
+import { LEVELS } from "../model/base/levels.ts";
 import { levelOfAll, type Members } from "../model/commands/members.ts";
 import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { ConfState } from "../raft/types.ts";
@@ -123,7 +124,7 @@ function levelKnownToAll(
   if (members.length > 0) return levelOfAll([...members, ...leaving]);
   // No members yet: either this node bootstrapped the cluster and is not recorded, or it has just joined and has no state.
   const isFounder = conf?.voters.length === 1 && conf.learners.length === 0;
-  return isFounder ? own : FIRST_COMMAND_LEVEL;
+  return isFounder ? own : LEVELS.first;
 }
 
 // Failure detection for nodes that stop responding without closing their connection: a stopped process, a cut cable, an endless loop.

@@ -2,12 +2,9 @@
  * Publishing: each member reports its workflows, labels, `votersMax` and command level whenever the replicated state differs from them. The
  * leader writes the report to the log, so that every node, including a future leader, knows it.
  */
-import {
-  haveSameOptions,
-  LABELS_LEVEL,
-  levelOfAll,
-  type Member,
-} from "../model/commands/members.ts";
+
+import { LEVELS } from "../model/base/levels.ts";
+import { haveSameOptions, levelOfAll, type Member } from "../model/commands/members.ts";
 import type { Published, PublishedWorkflow } from "../model/commands/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
@@ -166,7 +163,7 @@ function needsPublishing(request: PublishRequest, group: PublishingGroup): boole
 
 function hasMemberChanged(request: PublishRequest, member: Member, group: MemberGroup): boolean {
   if (member.commandLevel !== request.commandLevel) return true;
-  return !haveSameOptions(member, request) && levelOfAll(group.members().members) >= LABELS_LEVEL;
+  return !haveSameOptions(member, request) && levelOfAll(group.members().members) >= LEVELS.labels;
 }
 
 function haveWorkflowsChanged(

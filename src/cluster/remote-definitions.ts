@@ -12,8 +12,9 @@ import {
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
+import { LEVELS } from "../model/base/levels.ts";
 import type { Failure } from "../model/commands/command.ts";
-import { COMMAND_LEVEL, PAYLOAD_LEVEL } from "../model/commands/command-levels.ts";
+import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/commands/failure-wire.ts";
 import type { Published } from "../model/commands/published.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
@@ -180,8 +181,8 @@ async function handlePrepare(
   let answer: PrepareAnswer;
   try {
     // An older caller would start the run without its handler.
-    if (onFailure !== undefined && commandLevel < PAYLOAD_LEVEL) {
-      const levels = { commandLevel: PAYLOAD_LEVEL, knownLevel: PAYLOAD_LEVEL - 1 };
+    if (onFailure !== undefined && commandLevel < LEVELS.markedPayloads) {
+      const levels = { commandLevel: LEVELS.markedPayloads, knownLevel: LEVELS.markedPayloads - 1 };
       throw new UpgradeInProgressError({ call: `start of ${JSON.stringify(name)}`, ...levels });
     }
     const field = "input";

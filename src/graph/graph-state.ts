@@ -2,6 +2,7 @@
 import type { GraphConflict } from "../api/graph.ts";
 import { isSameValue } from "../api/same-value.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import type { ReplayRules } from "../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
 import { NOT_PLAIN, plainCopy, setField } from "../model/values/payload-walk.ts";
 import type { Reducer } from "./graph-plan.ts";
@@ -13,7 +14,7 @@ const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 interface GraphStateOptions {
   readonly reducers: ReadonlyMap<string, Reducer>;
   /** The run's replay rules. */
-  readonly rules: number;
+  readonly rules: ReplayRules;
   /** Carried over from the previous run. @defaultValue none */
   readonly conflicts?: readonly GraphConflict[] | undefined;
 }
@@ -21,7 +22,7 @@ interface GraphStateOptions {
 /** One state and its versions. */
 export class GraphState {
   readonly #reducers: ReadonlyMap<string, Reducer>;
-  readonly #rules: number;
+  readonly #rules: ReplayRules;
   #writes = new Writes();
   #value: unknown;
   #version = 0;
@@ -72,7 +73,7 @@ export class GraphState {
       for (const entry of written) this.#write(entry[0], entry[1], draft);
     } catch (error) {
       // Under rules 1, the changes up to the error stay.
-      if (this.#rules < 2) this.#value = draft.value;
+      if (!this.#rules.mergesGraphState) this.#value = draft.value;
       throw error;
     }
     this.#value = draft.value;
@@ -84,7 +85,7 @@ export class GraphState {
   /** Applies one change of a `globalState`. */
   #merge(change: Change, draft: Draft): void {
     const [path, value] = change;
-    if (this.#rules < 2 || !this.#writes.isNewerThan(draft.seen, path)) {
+    if (!this.#rules.mergesGraphState || !this.#writes.isNewerThan(draft.seen, path)) {
       this.#replace(change, draft);
       return;
     }

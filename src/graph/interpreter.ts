@@ -130,7 +130,9 @@ export class Interpreter {
       await this.#untilOver();
       if (this.#failure === null) return this.#state.value;
       const { error } = this.#failure;
-      await (this.#support.rules < 2 ? undoByRules1(this.#ctx, this.#done) : this.#undo(error));
+      await (this.#support.rules.waitsForCleanUp
+        ? this.#undo(error)
+        : undoByRules1(this.#ctx, this.#done));
       throw error;
     } finally {
       this.#support.close();
@@ -139,8 +141,8 @@ export class Interpreter {
 
   /** Waits until no node is left, or the graph is to be undone. @throws {WorkflowContinuedError} when it continues as new. */
   async #untilOver(): Promise<void> {
-    // From rules 2 on, the undo waits for the running nodes.
-    const waitsForNodes = this.#support.rules < 2;
+    // Otherwise the undo waits for the running nodes.
+    const waitsForNodes = !this.#support.rules.waitsForCleanUp;
     const isOver = (): boolean =>
       this.#failure === null ? this.#items.size === 0 : !waitsForNodes || this.#runningToUndo === 0;
     let continued: Error | null = null;
@@ -226,7 +228,7 @@ export class Interpreter {
       age: this.#age,
       hasChildren:
         this.#start.renewal?.hasChildren === true ||
-        (this.#support.rules >= 2 && this.#support.hasChildren),
+        (this.#support.rules.carriesGraphChildren && this.#support.hasChildren),
       undoing,
     };
     const input = { format: 1, state: this.#state.value, first: [], metadata, keepsDeadLetters };
@@ -333,7 +335,7 @@ export class Interpreter {
 
   /** Returns true for a registered node that has `canStart` and has not passed it. Under rules 1, its execution includes that wait. */
   #needsVerdict(item: Item): boolean {
-    if (this.#plan.registered === null || this.#support.rules < 2) return false;
+    if (this.#plan.registered === null || !this.#support.rules.gatesGraphNodes) return false;
     return (item.next.isGated === true || item.wasPutBack === true) && !this.#gates.delete(item);
   }
 
@@ -462,7 +464,7 @@ export class Interpreter {
         return parseOutcome(await flow(withCalls(scoped, calls), before.state, config), before);
       });
     }
-    if (item.next.isGated === true && this.#support.rules < 2) {
+    if (item.next.isGated === true && !this.#support.rules.gatesGraphNodes) {
       await this.#gate(item);
       item.state = "running";
       item.since = this.#ctx.now();
@@ -493,7 +495,7 @@ export class Interpreter {
     const node = this.#plan.registered?.get(nodeName) ?? this.#plan.nodeOf(nodeName);
     const before = this.#before(nodeName);
     // An earlier attempt may have had an effect, so a later one must keep its idempotency key.
-    if (node?.canStart !== undefined && step.attempt === 1 && this.#support.rules >= 2) {
+    if (node?.canStart !== undefined && step.attempt === 1 && this.#support.rules.gatesGraphNodes) {
       if (verdictOf(node, before.state, config) !== "starts")
         return { seen: before.version, waits: true };
     }
@@ -579,7 +581,9 @@ export class Interpreter {
     const { nodeName, config } = item.next;
     const reason = error instanceof Error ? error : new Error(String(error));
     const isStopped =
-      this.#failure !== null && this.#support.rules >= 2 && error instanceof CancelledError;
+      this.#failure !== null &&
+      this.#support.rules.waitsForCleanUp &&
+      error instanceof CancelledError;
     const isCancelled = isStopped || this.#ctx.abortSignal.aborted;
     if (!isCancelled && this.#support.countEvent("graphNodeFailed")) {
       // Listeners get a copy, so that they cannot change what the graph sees.

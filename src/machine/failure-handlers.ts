@@ -6,8 +6,10 @@
  * is plain JSON, and its texts never change.
  */
 
+import { LEVELS } from "../model/base/levels.ts";
 import type { RunStatusName } from "../model/base/names.ts";
 import { NAME_BYTES_MAX, utf8Size } from "../model/base/names.ts";
+import { rulesAt } from "../model/base/replay-rules.ts";
 import type { Command, Failure, RunStart } from "../model/commands/command.ts";
 import { decodeFailureHandler, encodeFailureHandler } from "../model/commands/failure-handler.ts";
 import { encodeOutbox, outboxKey } from "../model/commands/run-links.ts";
@@ -17,7 +19,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { activeStart, lastStart } from "./run-events.ts";
 
 /** The replay rules that every member with handlers has. */
-const HANDLER_RULES = 2;
+const HANDLER_RULES = rulesAt(LEVELS.markedPayloads);
 /** The statuses that start a handler. */
 export const HANDLED_ENDS: ReadonlySet<string> = new Set(["failed", "timedOut", "terminated"]);
 

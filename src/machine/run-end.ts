@@ -5,6 +5,7 @@
  * third of the rows. Whether a history is packed depends only on the log.
  */
 import type { RunStatusName } from "../model/base/names.ts";
+import { rulesOf } from "../model/base/replay-rules.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
 import { historyKey, runKey, statusKey } from "../model/state/state-keys.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
@@ -45,7 +46,7 @@ export function endRun(
     if ((operation.progress?.startedAttempt ?? 0) > 0) (startedSteps ??= []).push(operation.key);
   }
   // A fork must not start these again if they are atMostOnce. Older members would write another record, and none runs beside rules 2.
-  if (startedSteps !== undefined && (activeStart(run, changes).rules ?? 0) < 2)
+  if (startedSteps !== undefined && !rulesOf(activeStart(run, changes).rules).recordsStartedSteps)
     startedSteps = undefined;
   const { startedAt, historyBytes } = run;
   const closedAt = changes.machineTime;

@@ -7,6 +7,7 @@
  */
 
 import type { RunStatusName } from "../model/base/names.ts";
+import { rulesOf } from "../model/base/replay-rules.ts";
 import type { IfClosed, IfRunning } from "../model/commands/command.ts";
 import type { StartOutcome } from "../model/commands/command-choices.ts";
 import { unreachable } from "../util/assert.ts";
@@ -45,11 +46,11 @@ export function decideStart(start: RequestedStart, newest: NewestRun | null): St
 }
 
 function isSameWorkflow(
-  { workflowName, workflowVersion, rules = 0 }: RequestedStart,
+  { workflowName, workflowVersion, rules }: RequestedStart,
   newest: NewestRun,
 ): boolean {
   if (workflowName !== newest.workflowName) return false;
-  return rules > 0 || workflowVersion === newest.workflowVersion;
+  return rulesOf(rules).startIgnoresVersion || workflowVersion === newest.workflowVersion;
 }
 
 /** True for an outcome that a start can have. */

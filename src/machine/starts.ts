@@ -4,6 +4,7 @@
  */
 
 import { historyLimitStatus } from "../model/base/limits.ts";
+import { rulesOf } from "../model/base/replay-rules.ts";
 import {
   type Command,
   type FirstSignal,
@@ -219,10 +220,12 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   if (run.is("queuedFork")) return null;
   if (run.cancelRequested) {
     // The run is about to end without starting, and the start is retried after that. Older members would drop its input.
-    return (command.rules ?? 0) >= 2 && command.ifRunning === "useExisting" ? "closing" : null;
+    return rulesOf(command.rules).guardsWaitingInput && command.ifRunning === "useExisting"
+      ? "closing"
+      : null;
   }
   // Older members would give the input to any run that waits, and none runs beside rules 2.
-  const first = (command.rules ?? 0) >= 2 ? activeStart(run, changes) : null;
+  const first = rulesOf(command.rules).guardsWaitingInput ? activeStart(run, changes) : null;
   // The input of a continuation is the state of the run before it.
   const mayContinue = first !== null && first.debounceMs === undefined;
   if (mayContinue && readHead(changes, workflowId).chainFrom !== undefined) return null;
@@ -339,7 +342,7 @@ export function continueAsNew(
   endRun(run, entry, "continuedAsNew", changes);
   const head = readHead(changes, workflowId);
   // Older members would write another head, and none runs beside rules 2.
-  const chainStartedAt = (command.start.rules ?? 0) >= 2 ? run.startedAt : undefined;
+  const chainStartedAt = rulesOf(command.start.rules).recordsChainStart ? run.startedAt : undefined;
   const chain = head.chainFrom === undefined ? { chainFrom: runNumber, chainStartedAt } : null;
   // Use the current attributes, which the leader may not have seen when it proposed.
   const attributes = attributesOf(changes, run);
@@ -453,8 +456,8 @@ function deliverFirstSignal(
 // Invariant: whether the fences exist depends only on the log. A start that a node of version 0.1 may apply writes none.
 
 /** Writes all fences with the first start whose rules allow it. */
-function putFences({ rules = 0 }: RunStart, changes: BatchChanges): void {
-  if (rules === 0 || changes.runs.areFenced) return;
+function putFences({ rules }: RunStart, changes: BatchChanges): void {
+  if (changes.runs.areFenced || !rulesOf(rules).writesFences) return;
   changes.runs.areFenced = true;
   if (changes.get(fenceKey("running")) !== undefined) return;
   for (const status of RUN_STATUSES) changes.putReadable(fenceKey(status), NO_VALUE);

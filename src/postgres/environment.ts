@@ -7,8 +7,8 @@
 import { createHash } from "node:crypto";
 import { pause } from "../cluster/removal.ts";
 import { DatabaseMismatchError } from "../errors/index.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import { encodeCommand } from "../model/commands/command.ts";
-import { ENVIRONMENT_LEVEL } from "../model/commands/command-levels.ts";
 import { levelOfAll } from "../model/commands/members.ts";
 import { encodeBatch } from "../model/wire/batch.ts";
 import { NO_BYTES } from "../raft/types.ts";
@@ -61,7 +61,7 @@ export class Environment {
     const { name, group, abortSignal, logger } = this.#parts;
     if ((group.hold?.environment ?? group.environment) === name) return;
     if (this.#isForeign) throw this.#mismatch("");
-    if (levelOfAll(group.members().members) < ENVIRONMENT_LEVEL) return;
+    if (levelOfAll(group.members().members) < LEVELS.environment) return;
     await group.calls
       .setEnvironment(name, { timeoutMs: CALL_TIMEOUT_MS, abortSignal })
       .catch((err: unknown) => logger.debug({ err }, "failed to store the environment; retrying"));

@@ -23,12 +23,8 @@ import {
   UpgradeInProgressError,
   WorkflowNotFoundError,
 } from "../errors/index.ts";
-import {
-  assertWellFormed,
-  METADATA_KEY,
-  SCHEDULE_RULES_LEVEL,
-  SCHEDULE_WORKFLOW,
-} from "../model/base/names.ts";
+import { LEVELS } from "../model/base/levels.ts";
+import { assertWellFormed, METADATA_KEY, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { nextTimes } from "./next-times.ts";
 import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
 import {
@@ -170,7 +166,7 @@ export class ScheduleHandle implements Schedule {
       throw new InvalidArgumentError({ field: "backfill.to", expected, found: `${found}` });
     }
     if (rerun && (await this.#state()).progress === undefined) {
-      const levels = { commandLevel: SCHEDULE_RULES_LEVEL, knownLevel: SCHEDULE_RULES_LEVEL - 1 };
+      const levels = { commandLevel: LEVELS.schedulePlans, knownLevel: LEVELS.schedulePlans - 1 };
       throw new UpgradeInProgressError({ call: "backfill with rerun", ...levels });
     }
     const backfill = { after: from - 1, through, ...(rerun ? { rerun } : null) };

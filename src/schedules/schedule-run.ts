@@ -20,6 +20,7 @@ import {
   SCHEDULE_FORK,
   SCHEDULE_RULES,
 } from "../model/base/names.ts";
+import type { ReplayRules } from "../model/base/replay-rules.ts";
 import type { ScheduledStart } from "../workflow/execution/context/other-runs.ts";
 import { type DuePolicy, DueTimes } from "./due-times.ts";
 import { type DueTime, dueTimes, nextTimes } from "./next-times.ts";
@@ -53,7 +54,7 @@ import { firstUnstarted, type StartedTimes, startedThrough, withStarted } from "
 export interface ScheduleContext
   extends TypedWorkflowContext<ScheduleStart, ScheduleSignals, ScheduleQueries, ScheduleUpdates> {
   /** The replay rules of this run, which are not the schedule's rules. */
-  readonly replayRules: number;
+  readonly replayRules: ReplayRules;
   startScheduled(
     workflowName: string,
     input: unknown,
@@ -124,7 +125,7 @@ export class ScheduleRun {
   constructor(ctx: ScheduleContext, { scheduleId, spec, state, started, seed }: ScheduleStart) {
     this.#ctx = ctx;
     this.#scheduleId = scheduleId;
-    this.#seed = ctx.replayRules < 2 ? undefined : (seed ?? ctx.runId);
+    this.#seed = ctx.replayRules.plansSchedule ? (seed ?? ctx.runId) : undefined;
     this.#spec = spec;
     const knownThrough = initialTime(spec, ctx.now());
     this.#times = new DueTimes(
@@ -138,7 +139,7 @@ export class ScheduleRun {
     this.#triggeredAt = state?.triggeredAt ?? 0;
     this.#progress = state?.progress ?? null;
     this.#started = started ?? [];
-    if (ctx.replayRules >= 2) this.#switchRules();
+    if (ctx.replayRules.plansSchedule) this.#switchRules();
     this.#reported = this.#progress === null ? undefined : null;
     // With `allowAll` the run before may have left runs in progress, whose ends this one does not see.
     this.#maybeEndBusy();
@@ -310,7 +311,8 @@ export class ScheduleRun {
   async #makePlan(before: Progress): Promise<void> {
     const [scheduleId, spec, now] = [this.#scheduleId, this.#spec, this.#ctx.now()];
     // Older nodes replay runs of earlier replay rules too, and would ignore that a plan waits.
-    const running = this.#runsToEnd().find((run) => run.isRegular && this.#ctx.replayRules >= 2);
+    const { plansSchedule } = this.#ctx.replayRules;
+    const running = this.#runsToEnd().find((run) => run.isRegular && plansSchedule);
     const request = { scheduleId, spec, now, running, isBlocked: this.#blockedBy() !== null };
     const isReported = this.#isBacklogReported;
     const { progress, plan, waiting } = await this.#ctx.step(

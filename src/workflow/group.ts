@@ -9,11 +9,12 @@ import { RuntimeClosedError } from "../errors/index.ts";
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import type { Retention } from "../model/base/limits.ts";
 import { encodeCommand, type MemberChange } from "../model/commands/command.ts";
 import type { CommandLevels } from "../model/commands/command-levels.ts";
 import type { Hold } from "../model/commands/hold.ts";
-import { LABELS_LEVEL, levelOfAll, type Members } from "../model/commands/members.ts";
+import { levelOfAll, type Members } from "../model/commands/members.ts";
 import { isPublished, type Published } from "../model/commands/published.ts";
 import { decodeStepReports } from "../model/commands/step-messages.ts";
 import type { ReplicatedLog } from "../model/state/replicated-log.ts";
@@ -323,7 +324,7 @@ export class WorkflowGroup {
       };
       // Older members would not store these options. Each node publishes its own once all are upgraded.
       const omitsOptions =
-        command.type === "MemberJoin" && this.#proposals.knownLevel < LABELS_LEVEL;
+        command.type === "MemberJoin" && this.#proposals.knownLevel < LEVELS.labels;
       const encoded = encodeCommand(
         omitsOptions ? { ...command, labels: undefined, votersMax: undefined } : command,
       );

@@ -3,18 +3,18 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { originalOf } from "../../src/api/history-view.ts";
 import { defineQueue } from "../../src/api/queue.ts";
+import { LEVELS } from "../../src/model/base/levels.ts";
 import {
   COMMAND_LEVEL,
   COMMAND_LEVELS,
   type CommandLevels,
   FIELD_LEVELS,
-  FIRST_COMMAND_LEVEL,
 } from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { openCluster } from "./open.ts";
 
 const OLD: CommandLevels = {
-  known: FIRST_COMMAND_LEVEL,
+  known: LEVELS.first,
   byNumber: COMMAND_LEVELS,
   byField: FIELD_LEVELS,
 };

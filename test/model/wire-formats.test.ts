@@ -3,12 +3,12 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
+import { LEVELS } from "../../src/model/base/levels.ts";
 import {
   RETIRE_REQUESTS_MAX,
   RETIRE_ROWS_MAX,
   RETIRE_RUNS_MAX,
 } from "../../src/model/base/limits.ts";
-import { REPLAY_RULES_LEVEL } from "../../src/model/base/replay-rules.ts";
 import { type Command, decodeCommand, encodeCommand } from "../../src/model/commands/command.ts";
 import {
   COMMAND_LEVEL,
@@ -151,7 +151,7 @@ describe("commands", () => {
     expect(found).toEqual(all);
     expect(found).toEqual([...COMMAND_LEVELS.keys()].toSorted((one, other) => one - other));
     const fields = [...FIELD_LEVELS.values()].flatMap((levels) => [...levels.values()]);
-    const known = new Set([...COMMAND_LEVELS.values(), ...fields, REPLAY_RULES_LEVEL]);
+    const known = new Set([...COMMAND_LEVELS.values(), ...fields, ...Object.values(LEVELS)]);
     // No gaps: a level implies support for all lower ones.
     expect([...known]).toEqual(Array.from({ length: COMMAND_LEVEL }, (_, at) => at + 1));
   });

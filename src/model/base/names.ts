@@ -27,8 +27,6 @@ export const SCHEDULE_RUN_PREFIX = "schedule:";
 export const SCHEDULE_RULES = "raftwork:rules";
 /** The signal by which apply reports to a schedule that a fork of one of its runs has started or ended. */
 export const SCHEDULE_FORK = "raftwork:fork";
-/** Members with this command level can replay a schedule under rules 2. */
-export const SCHEDULE_RULES_LEVEL = 3;
 /** Attribute of a schedule's run: the workflow id of the run for which it keeps skipping times. */
 export const SCHEDULE_BLOCKED_BY = "raftwork:blockedBy";
 

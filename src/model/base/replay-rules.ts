@@ -1,30 +1,83 @@
 /**
- * Replay rules define how a history is fed to its workflow function. A run keeps the rules that it was started with, whichever version
- * executes it, because other rules could lead its function down another path.
+ * Replay rules define how a history is fed to its workflow function. A run keeps the version of the rules that it was started with
+ * (`RunStart.rules`), whichever release executes it, because other rules could lead its function down another path.
  *
- * - 0: version 0.1.
- * - 1: a wait that lost its race consumes no signal while nothing listens to it. A result is encoded after the last handler has ended. A
- *   ScopeTimeoutError has no cause. Messages sent before handlers were registered are handled in arrival order, regardless of name. A
- *   start with the run's workflow id finds it, whatever its workflow version.
- * - 2: a variable shows an assignment at once. A saga, a graph and a run wait for the clean-up that they owe. A scope that is cancelled
- *   gets no more messages. An update that arrives before its handler is validated when its turn comes. A marker is answered before any
- *   further event or condition. A buffered signal goes to its wait after the turn, and not to one that has lost a race against any
- *   context call.
- *
- * The leader's decisions need no rule, because they are in the history.
+ * The leader's decisions need no rule, because they are in the history. A released rule never changes its version.
  */
+import { LEVELS } from "./levels.ts";
 
-/** The newest rules. */
-export const REPLAY_RULES = 2;
+/** The version that introduced each rule. Version 0 has none. */
+const RULE_VERSIONS = {
+  /** A wait that lost its race consumes no signal while nothing listens to it. The signal would be lost. */
+  tracksListeners: 1,
+  /** A result is encoded after the last handler has ended, because handlers may still add to it. */
+  encodesResultLast: 1,
+  /** A ScopeTimeoutError has no cause. With a CancelledError as its cause it would pass for a cancellation. */
+  timeoutHasNoCause: 1,
+  /** Messages sent before their handlers were registered are handled in arrival order, regardless of name. */
+  ordersEarlyMessages: 1,
+  /** A start finds the run with its workflow id whatever the workflow version, so a retry after a deployment is no conflict. */
+  startIgnoresVersion: 1,
+  /** The start writes the fence rows, which end a scan by status. Older members would not write them. */
+  writesFences: 1,
 
-/** The command level from which members support rules 1. */
-export const RULES_1_LEVEL = 2;
+  /** A variable shows an assignment at once and keeps it through a cancellation, so a function reads its own writes. */
+  readsOwnAssignments: 2,
+  /** A variable whose first value failed can be declared again. */
+  freesFailedVariable: 2,
+  /** A saga, a graph and a run wait for steps in flight and for the clean-up that they owe, so that no effect is left standing. */
+  waitsForCleanUp: 2,
+  /** The handlers of a cancelled scope get no more messages, because they could not act on them. */
+  cutsOffCancelledScopes: 2,
+  /** An update that arrives before its handler is registered is validated when its turn comes, against the state of that moment. */
+  validatesEarlyUpdates: 2,
+  /** A marker is answered before any further event or condition, and does not move the run's time, so it changes nothing in the past. */
+  answersMarkersFirst: 2,
+  /** A buffered signal goes to its wait after the turn, and not to a wait that has lost a race against any context call. */
+  tracksAllRaces: 2,
+  /** The end of a run records which steps had started, so that a fork does not start an `atMostOnce` step again. */
+  recordsStartedSteps: 2,
+  /** A run that fails frees the ids of the signals that its exclusive handlers never got, so that senders can repeat them. */
+  freesUnhandledIds: 2,
+  /** A start gives its input only to a debounced run that is not cancelled. Any other run would lose that input, or its own. */
+  guardsWaitingInput: 2,
+  /** The head of a workflow id records when its chain of continuations started. */
+  recordsChainStart: 2,
+  /** A graph node changes the state wholly or not at all, and does not overwrite what a parallel node changed meanwhile. */
+  mergesGraphState: 2,
+  /** A graph node waits for `canStart` outside of its execution, where it takes no slot, and is checked again when it starts. */
+  gatesGraphNodes: 2,
+  /** A graph that continues as new remembers that it has children. */
+  carriesGraphChildren: 2,
+  /** An agent's tools honour `atMostOnce`, and a cancellation in one ends the agent instead of going to the model. */
+  guardsAgentTools: 2,
+  /** A schedule plans its times in steps from its start (schedule-plan.ts). Older runs are switched to that by a signal. */
+  plansSchedule: 2,
+} as const;
 
-/** The command level from which members support REPLAY_RULES. */
-export const REPLAY_RULES_LEVEL = 4;
+/** The rules of one version, by name. */
+export type ReplayRules = { readonly [Name in keyof typeof RULE_VERSIONS]: boolean };
 
-/** Returns the rules of a new run, whatever starts it. An older member would accept newer rules, and replay them as its own. */
+/** The command level from which all members support each version. */
+const VERSION_LEVELS = [LEVELS.first, LEVELS.rules1, LEVELS.rules2, LEVELS.rules3];
+
+/** The newest version of the rules. */
+export const REPLAY_RULES: number = VERSION_LEVELS.length - 1;
+
+const BY_VERSION = VERSION_LEVELS.map((_, version) => {
+  const rules = Object.entries(RULE_VERSIONS).map(([name, since]) => [name, version >= since]);
+  return Object.freeze(Object.fromEntries(rules) as ReplayRules);
+});
+
+/** Returns the rules of a run from its `RunStart.rules`. */
+export function rulesOf(version = 0): ReplayRules {
+  return BY_VERSION[Math.min(version, REPLAY_RULES)] as ReplayRules;
+}
+
+/** Returns the version for a new run, whatever starts it. An older member would accept a newer one, and replay it as its own. */
 export function rulesAt(knownLevel: number): number {
-  if (knownLevel >= REPLAY_RULES_LEVEL) return REPLAY_RULES;
-  return knownLevel >= RULES_1_LEVEL ? 1 : 0;
+  return Math.max(
+    VERSION_LEVELS.findLastIndex((level) => level <= knownLevel),
+    0,
+  );
 }

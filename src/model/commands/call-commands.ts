@@ -83,7 +83,7 @@ export interface RunStart extends RunRef {
   readonly debounceMaxMs?: number | undefined;
   /** Targets a waiting run of the same workflow that was started with this key, instead of the run of the workflow id. */
   readonly debounceKey?: string | undefined;
-  /** Trace context of the start's span: the headers of an OpenTelemetry propagator, as JSON. Needs TRACE_LEVEL. */
+  /** Trace context of the start's span: the headers of an OpenTelemetry propagator, as JSON. Needs LEVELS.trace. */
   readonly trace?: string | undefined;
   /** Encoded by `encodeMetadata`. Needs level 4. */
   readonly metadata?: Uint8Array | undefined;
@@ -100,7 +100,7 @@ export interface ForkOrigin extends RunRef {
   readonly dice: readonly EarlierSeed[];
   /** Runs that the copied events started keep their generated workflow ids. @defaultValue false, in forks of level 2 */
   readonly keepsIds?: boolean | undefined;
-  /** Needs FORK_INHERITANCE_LEVEL. @defaultValue nothing, and the fork keeps no outcomes but the ends of open children */
+  /** Needs LEVELS.forkInheritance. @defaultValue nothing, and the fork keeps no outcomes but the ends of open children */
   readonly inherited?: ForkInheritance | undefined;
 }
 

@@ -5,8 +5,9 @@
  * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. When you add
  * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
  */
+
+import { LEVELS } from "../base/levels.ts";
 import { METADATA_KEY, ON_FAILURE_KEY } from "../base/names.ts";
-import { REPLAY_RULES_LEVEL } from "../base/replay-rules.ts";
 import { TYPE_KEY } from "../values/value-types.ts";
 import { type Cursor, readVarint } from "../wire/varint.ts";
 import { malformed, uint32 } from "../wire/wire.ts";
@@ -139,43 +140,10 @@ export interface CommandLevels {
 
 /** Highest level that this version supports; members publish it. */
 export const COMMAND_LEVEL: number = Math.max(
-  REPLAY_RULES_LEVEL,
+  ...Object.values(LEVELS),
   ...COMMAND_LEVELS.values(),
   ...[...FIELD_LEVELS.values()].flatMap((fields) => [...fields.values()]),
 );
-
-/** The level that every version supports. Assumed for members that advertise none. */
-export const FIRST_COMMAND_LEVEL = 1;
-
-/**
- * Level of `RunStart.formerPlace` and `ForkOrigin.keepsIds`, which are nested in a fork or a continuation. `levelOfCommand` does
- * not read nested messages, so the proposer must leave them out below this level.
- */
-export const NESTED_START_LEVEL = 3;
-
-/**
- * Level of `RunStart.trace`. Apply does not read it, but encodes starts again: those of children, continuations, forks and debounced runs.
- * An older member would drop the field and write a different history. The proposer must leave it out of nested starts too.
- */
-export const TRACE_LEVEL = 3;
-
-/** Level of `ForkOrigin.inherited`. */
-export const FORK_INHERITANCE_LEVEL = 4;
-
-/** Level of `EnvironmentSet`. */
-export const ENVIRONMENT_LEVEL = 4;
-
-/** From this level on, a leader proposes an update with the input that its validation returns. */
-export const CHECKED_INPUT_LEVEL = 4;
-
-/** Level of `Checkpoint.calledAtMs`. */
-export const CALLED_AT_LEVEL = 4;
-
-/** Level of `Send.knownAt`. */
-export const KNOWN_AT_LEVEL = 4;
-
-/** Level of the payloads that {@link levelOfPayloads} finds. */
-export const PAYLOAD_LEVEL = 4;
 
 const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${key}":`);
 
@@ -185,7 +153,7 @@ const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${
  */
 export function levelOfPayloads(bytes: Uint8Array): number {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return PAYLOAD_MARKS.some((mark) => buffer.includes(mark)) ? PAYLOAD_LEVEL : FIRST_COMMAND_LEVEL;
+  return PAYLOAD_MARKS.some((mark) => buffer.includes(mark)) ? LEVELS.markedPayloads : LEVELS.first;
 }
 
 /** The levels of this version. */
@@ -235,5 +203,5 @@ function skip(cursor: Cursor, wireType: number): void {
 
 /** Decodes a level. @throws {MalformedBytesError} if it is not a uint32. */
 export function commandLevelFromWire(value: unknown, field: string): number {
-  return Math.max(uint32(value, field), FIRST_COMMAND_LEVEL);
+  return Math.max(uint32(value, field), LEVELS.first);
 }

@@ -28,8 +28,6 @@ export interface Member {
   readonly votersMax?: number | undefined;
 }
 
-/** Command level from which members store their labels and `votersMax`. */
-export const LABELS_LEVEL = 3;
 /** Maximum number of labels that are stored for a member. */
 export const LABELS_MAX = 64;
 

@@ -62,9 +62,6 @@ export interface Admit {
   readonly nextInCycle?: number | undefined;
 }
 
-/** Command level of `Admit.nextInCycle`. */
-export const QUEUE_CYCLE_LEVEL = 3;
-
 /** A caller changes the settings of a queue. */
 export interface QueueSet {
   readonly type: "QueueSet";

@@ -65,7 +65,7 @@ export interface Send extends RunRef {
   readonly call: SentCall;
   /** Null unless it starts a child. */
   readonly child: ChildPolicy | null;
-  /** A machine time at which the called run existed. A run that has got its number since is not found. Needs KNOWN_AT_LEVEL. */
+  /** A machine time at which the called run existed. A run that has got its number since is not found. Needs LEVELS.knownAt. */
   readonly knownAt?: number | undefined;
 }
 

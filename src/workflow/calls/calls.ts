@@ -37,13 +37,9 @@ import {
 import type { ActiveRun, CommandResult, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { NOTHING_SET } from "../../machine/queues.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
-import {
-  REPLAY_RULES,
-  REPLAY_RULES_LEVEL,
-  RULES_1_LEVEL,
-  rulesAt,
-} from "../../model/base/replay-rules.ts";
+import { REPLAY_RULES, rulesAt } from "../../model/base/replay-rules.ts";
 import {
   type CallCommand,
   encodeCommand,
@@ -51,7 +47,7 @@ import {
   type RunFork,
   type RunStart,
 } from "../../model/commands/command.ts";
-import { TRACE_LEVEL } from "../../model/commands/command-levels.ts";
+import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
 import { queueRequests } from "../../model/commands/queue-commands.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunQuery } from "../../model/run-listing.ts";
@@ -741,18 +737,18 @@ function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
 
 /** Encodes a start. */
 function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
-  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand(start);
+  if (knownLevel >= COMMAND_LEVEL) return encodeCommand(start);
   return encodeCommand({
     ...start,
     rules: rulesAt(knownLevel),
-    searchable: knownLevel >= RULES_1_LEVEL ? start.searchable : undefined,
-    trace: knownLevel >= TRACE_LEVEL ? start.trace : undefined,
+    searchable: knownLevel >= LEVELS.searchable ? start.searchable : undefined,
+    trace: knownLevel >= LEVELS.trace ? start.trace : undefined,
   });
 }
 
 /** Encodes any other call. Members of version 0.1 remember a signal's id only for the dedupe window. */
 function encodeCall(command: CallCommand, knownLevel: number): Uint8Array {
-  if (knownLevel >= 2) return encodeCommand(command);
+  if (knownLevel >= LEVELS.callTargets) return encodeCommand(command);
   return encodeCommand(inLevel1(command));
 }
 

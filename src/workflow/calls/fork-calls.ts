@@ -12,9 +12,10 @@ import type { CommandResult } from "../../machine/effects.ts";
 import { HANDLED_ENDS } from "../../machine/failure-handlers.ts";
 import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import { compensatedSaga } from "../../model/base/operation-key.ts";
-import { rulesAt } from "../../model/base/replay-rules.ts";
+import { rulesAt, rulesOf } from "../../model/base/replay-rules.ts";
 import {
   type EarlierSeed,
   encodeCommand,
@@ -26,7 +27,6 @@ import {
   type SeqRange,
   START_KEY,
 } from "../../model/commands/command.ts";
-import { FORK_INHERITANCE_LEVEL, NESTED_START_LEVEL } from "../../model/commands/command-levels.ts";
 import { isNoHandler, nextFailureHandler } from "../../model/commands/failure-handler.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
@@ -211,7 +211,7 @@ export async function childFork(
   const same = { from: null, workflowId, workflowVersion: null, input: null };
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
   const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
-  return forkAt(prepared, FORK_INHERITANCE_LEVEL);
+  return forkAt(prepared, LEVELS.forkInheritance);
 }
 
 /** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
@@ -420,10 +420,10 @@ function forkAt(
   // Copied and kept events need the rules under which they were made.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
   const forkedFrom = { ...start.forkedFrom, keepsIds: true };
-  if (knownLevel >= FORK_INHERITANCE_LEVEL || needsInheritance)
+  if (knownLevel >= LEVELS.forkInheritance || needsInheritance)
     return { ...command, start: { ...start, forkedFrom } };
   const plain = { ...forkedFrom, inherited: undefined };
-  if (knownLevel >= NESTED_START_LEVEL)
+  if (knownLevel >= LEVELS.nestedStart)
     return { ...command, start: { ...start, forkedFrom: plain } };
   // A child that has reported its cancellation stays cancelled.
   const open = new Set(openChildren);
@@ -546,7 +546,7 @@ function startedBefore({
   events,
   plan: { place, kept },
 }: PlannedFork): number {
-  const isRecorded = (start.rules ?? 0) >= 2 && status !== "running";
+  const isRecorded = rulesOf(start.rules).recordsStartedSteps && status !== "running";
   const isTimeout = status === "failed" && events[place]?.type === "TimerFired";
   if (isRecorded && !isTimeout) return 0;
   // No step starts while a run is paused, or in the turn in which its function throws.

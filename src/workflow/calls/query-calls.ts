@@ -17,10 +17,10 @@ import {
 import { raftwork } from "../../gen/raftwork.js";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { GRAPH_VENDOR } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Failure, Outcome } from "../../model/commands/command.ts";
-import { CHECKED_INPUT_LEVEL } from "../../model/commands/command-levels.ts";
 import { failureFromWire, failureToWire } from "../../model/commands/failure-wire.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import { isPublished } from "../../model/commands/published.ts";
@@ -191,7 +191,7 @@ export class QueryCalls {
       const isTooNew =
         request.type === "validation" &&
         this.#schemaOf(run, request) !== undefined &&
-        levelOfAll(applyLoop.machine.members().members) < CHECKED_INPUT_LEVEL;
+        levelOfAll(applyLoop.machine.members().members) < LEVELS.checkedInput;
       if (isTooNew) return encodeQueryResponse({ type: "unable" });
       const own = await this.#query(run, request);
       return encodeQueryResponse(own.type === "answered" ? own : { type: "unable" });

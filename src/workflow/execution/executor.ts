@@ -267,7 +267,8 @@ export class RunExecutor implements TurnTaker {
   patchRecords(): ReadonlySet<Operation> | null {
     const patches = this.#patches;
     if (patches === null) return NO_RECORDS;
-    if (!patches.isOpen || this.call.rules < 2 || this.isHeld) return patches.unrecorded;
+    if (!patches.isOpen || !this.call.rules.answersMarkersFirst || this.isHeld)
+      return patches.unrecorded;
     if (this.#state === "idle") {
       this.#state = "ready";
       this.#owner.ready(this);
@@ -329,7 +330,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#state !== "turn") return;
     this.#state = "evaluating";
     // Without the marker, the code after it would have run in this turn, so its answer comes first.
-    const isAsking = this.#patches?.isOpen === true && this.call.rules >= 2;
+    const isAsking = this.#patches?.isOpen === true && this.call.rules.answersMarkersFirst;
     this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
     // A predicate may have caused its own run to be dropped.
     if (this.#halted) return;
@@ -401,7 +402,7 @@ export class RunExecutor implements TurnTaker {
   /** Removes the head of the queue and advances the run's time, unless `key` is that of a marker, which may be removed from the code. */
   consume(event: RunEvent, key?: string): void {
     this.#queue.take();
-    const isTimeless = key !== undefined && this.call.rules >= 2 && isPatchKey(key);
+    const isTimeless = key !== undefined && this.call.rules.answersMarkersFirst && isPatchKey(key);
     if (!isTimeless) this.#now = event.machineTime;
     this.#historyBytes = event.historyBytes;
   }
@@ -488,7 +489,7 @@ export class RunExecutor implements TurnTaker {
     const isRacing = options.work.type === "wait" || options.work.type === "timer";
     if (isRacing || this.signals.hasOpenWait) void this.trackListeners(operation.promise);
     // A step that is not awaited may enter a race after it has ended.
-    if (isRacing && this.call.rules >= 2) this.operations.trackSteps();
+    if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();
     this.operations.add(operation);
     this.fork?.created(operation);
     if (this.#state === "waitingForKey") this.#wake();
@@ -498,7 +499,7 @@ export class RunExecutor implements TurnTaker {
   /** Tracks the listeners of a promise that the function receives. They decide which wait gets a signal. */
   trackListeners<P extends Promise<unknown>>(promise: P): P {
     const { rules } = this.call;
-    return rules < 1 ? promise : trackListeners(promise, rules >= 2);
+    return rules.tracksListeners ? trackListeners(promise, rules.tracksAllRaces) : promise;
   }
 
   /** The same for a scope, a map, a saga or a child, which replay rules 1 do not track. */
@@ -512,7 +513,8 @@ export class RunExecutor implements TurnTaker {
         this.logger.warn({ err: error }, "a context call failed before it was awaited");
       }
     });
-    return this.call.rules < 2 || this.isDropped ? promise : trackListeners(promise, true);
+    const isTracked = this.call.rules.tracksAllRaces && !this.isDropped;
+    return isTracked ? trackListeners(promise, true) : promise;
   }
 
   /** Decodes committed bytes for the function. If this node cannot, the run is blocked and the promise never settles. */

@@ -13,6 +13,8 @@ import { decodeMetadata } from "../../api/metadata.ts";
 import { withOrderAdvice } from "../../api/parameter-order.ts";
 import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
+import type { ReplayRules } from "../../model/base/replay-rules.ts";
+import { rulesOf } from "../../model/base/replay-rules.ts";
 import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/commands/command.ts";
 import { isNoHandler } from "../../model/commands/failure-handler.ts";
 import { isInstance } from "../../model/failure.ts";
@@ -60,7 +62,7 @@ export class FunctionExecution {
   #attributes: RunAttributes | null = null;
   #start: RunStart | null = null;
   #historyLimits: HistoryLimits = NO_LIMITS;
-  #rules = 0;
+  #rules = rulesOf(0);
   #storedBytes = 0;
   #parent: ParentRef | null = null;
   #scheduledTime: number | null = null;
@@ -110,8 +112,8 @@ export class FunctionExecution {
     return this.#isCalledLate;
   }
 
-  /** Version of the rules by which the history is replayed: see replay-rules.ts. */
-  get rules(): number {
+  /** The rules by which the history is replayed. */
+  get rules(): ReplayRules {
     return this.#rules;
   }
 
@@ -161,9 +163,9 @@ export class FunctionExecution {
       return;
     }
     this.#start = start;
-    const { historyEventsMax = 0, historyBytesMax = 0, rules = 0 } = start;
+    const { historyEventsMax = 0, historyBytesMax = 0 } = start;
     this.#historyLimits = { historyEventsMax, historyBytesMax };
-    this.#rules = rules;
+    this.#rules = rulesOf(start.rules);
     this.#storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
     this.#parent = start.parent ?? null;
     if (start.attributes !== undefined || start.searchable !== undefined)
@@ -206,7 +208,11 @@ export class FunctionExecution {
 
   /** True if a scope is cancelled although its run is not. Its handlers then get no more messages. */
   isCutOff({ cancelledBy }: Scope): boolean {
-    return this.#rules >= 2 && cancelledBy !== null && cancelledBy !== this.#root.cancelledBy;
+    return (
+      this.#rules.cutsOffCancelledScopes &&
+      cancelledBy !== null &&
+      cancelledBy !== this.#root.cancelledBy
+    );
   }
 
   /** True if no further exclusive handler may start. */
@@ -254,7 +260,7 @@ export class FunctionExecution {
     } else if (scope.cancelledBy !== null && isCancellation(error)) {
       // The caller of the scope gets the cancellation and may handle it.
       this.#maybeEnd();
-    } else if (this.#rules < 2) this.#ending = end;
+    } else if (!this.#rules.waitsForCleanUp) this.#ending = end;
     else {
       this.#failedEnd ??= end;
       this.#maybeEnd();
@@ -279,7 +285,7 @@ export class FunctionExecution {
     if (!this.#executor.isActing()) return;
     this.#end = end;
     // An error is encoded as it was thrown. A result is encoded later, because handlers may still add to it.
-    const isEncodedNow = end.type === "threw" || this.#rules < 1;
+    const isEncodedNow = end.type === "threw" || !this.#rules.encodesResultLast;
     if (isEncodedNow && this.#executor.continuation.next === null) {
       this.#encodedEnd = this.#encode(end);
     }
@@ -303,7 +309,8 @@ export class FunctionExecution {
   /** False for most runs, which therefore end in the turn in which their function does. */
   #mayOwe(): boolean {
     const { operations, continuation } = this.#executor;
-    if (this.#rules < 2 || (continuation.next !== null && this.#failedEnd === null)) return false;
+    if (!this.#rules.waitsForCleanUp || (continuation.next !== null && this.#failedEnd === null))
+      return false;
     return !operations.isEmpty || operations.cleanUp !== null || this.#root.cancelledBy !== null;
   }
 

@@ -60,7 +60,7 @@ export class Patches {
     const operation = this.#create({
       key,
       name: id,
-      work: { type: executor.call.rules < 2 ? "patch" : "wait" },
+      work: { type: executor.call.rules.answersMarkersFirst ? "wait" : "patch" },
       hooks: { map: (isPatched) => this.#answer(key, isPatched === true) },
     });
     this.#open.set(key, operation);
@@ -71,7 +71,7 @@ export class Patches {
   answerBefore(head: RunEvent | undefined): boolean {
     const executor = this.#executor;
     const [marker] = this.#open.values();
-    if (marker === undefined || executor.call.rules < 2) return false;
+    if (marker === undefined || !executor.call.rules.answersMarkersFirst) return false;
     const { key, name } = marker;
     const record = executor.findAhead(
       ({ command }) => command.type === "Checkpoint" && command.key === key,
@@ -107,7 +107,7 @@ export class Patches {
     const answer = answerOf(key, outcome);
     const input = this.#answers.get(key);
     const isPatched = this.#answer(key, answer !== false);
-    if (executor.call.rules < 2) return null;
+    if (!executor.call.rules.answersMarkersFirst) return null;
     if (isPatched !== (answer !== false)) {
       this.#owner.answeredWrongly?.(executor);
       return key;

@@ -11,6 +11,7 @@
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { HistorySize } from "../../model/base/limits.ts";
+import type { ReplayRules } from "../../model/base/replay-rules.ts";
 import { ownCopy } from "../../util/slab.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { Operation } from "./operation.ts";
@@ -60,8 +61,8 @@ export interface SignalHandler {
 
 /** Notified when handlers start and end. */
 export interface SignalsOwner {
-  /** Version of the rules by which the history is replayed: see replay-rules.ts. @defaultValue 0 */
-  readonly rules?: number | undefined;
+  /** @defaultValue none of the rules */
+  readonly rules?: ReplayRules | undefined;
   /** True if the handlers of a scope get no more messages, although it has not ended. */
   isCutOff?(scope: Scope): boolean;
   /** True if no further exclusive handler may start, because the run fails or continues as new. */
@@ -368,7 +369,8 @@ export class Signals {
   async #deliverBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
     // Let the function run to its next await first.
     await Promise.resolve();
-    if ((this.#owner.rules ?? 0) >= 1 || handler.isExclusive === true) this.#deliverInOrder();
+    if (this.#owner.rules?.ordersEarlyMessages === true || handler.isExclusive === true)
+      this.#deliverInOrder();
     else while (box.handler === handler && box.buffered.length > 0) this.#deliverNext(box);
   }
 

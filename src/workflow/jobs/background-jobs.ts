@@ -6,8 +6,10 @@
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { DELIVER_ROWS_MAX } from "../../model/base/limits.ts";
-import { SCHEDULE_RULES, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import { SCHEDULE_RULES, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import { rulesOf } from "../../model/base/replay-rules.ts";
 import { type Deliver, encodeCommand } from "../../model/commands/command.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import { allOutbox, parseOutboxKey } from "../../model/commands/run-links.ts";
@@ -208,7 +210,7 @@ class ScheduleUpgrades {
     const term = this.#options.term();
     if (term === null || !this.#isKnownToAll()) return;
     if (attributesOf(state, run).some(({ name }) => name === SCHEDULE_RULES)) return;
-    if ((readStart(state, run).rules ?? 0) >= 2) return;
+    if (rulesOf(readStart(state, run).rules).plansSchedule) return;
     const command = encodeCommand({
       type: "Signal",
       workflowId: run.workflowId,
@@ -224,7 +226,7 @@ class ScheduleUpgrades {
 
   #isKnownToAll(): boolean {
     const { machine, proposals } = this.#options;
-    if (proposals.knownLevel < SCHEDULE_RULES_LEVEL) return false;
-    return levelOfAll(machine().members().members) >= SCHEDULE_RULES_LEVEL;
+    if (proposals.knownLevel < LEVELS.schedulePlans) return false;
+    return levelOfAll(machine().members().members) >= LEVELS.schedulePlans;
   }
 }

@@ -13,11 +13,11 @@ import {
   type QueueView,
   waitingQueueEntry,
 } from "../../machine/queues.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { ADMIT_RUNS_MAX } from "../../model/base/limits.ts";
 import { encodeCommand, QUEUE_SLOT_KEY, START_KEY } from "../../model/commands/command.ts";
 import {
   QUEUE_CYCLE_CODEC,
-  QUEUE_CYCLE_LEVEL,
   type QueueLimits,
   type QueueRate,
   queueCycleKey,
@@ -234,7 +234,7 @@ export class StartQueues {
     const limits = view.record.limits ?? this.#options.registry.limitsOf(name) ?? NO_LIMITS;
     const { runs, usedUp } = this.#choose(queue, view, limits);
     if (runs.length === 0) return;
-    const isKnown = this.#options.proposals.knownLevel >= QUEUE_CYCLE_LEVEL;
+    const isKnown = this.#options.proposals.knownLevel >= LEVELS.queueCycle;
     const nextInCycle = isKnown ? cycleAfter(queue, { view, admitted: runs.length }) : undefined;
     this.#propose(queue, { runs, usedUp, windowMs: windowOf(limits), nextInCycle });
   }

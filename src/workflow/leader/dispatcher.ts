@@ -18,6 +18,7 @@ import {
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
 import { heldAt } from "../../machine/queues.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
@@ -300,7 +301,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   // ---- TaskOwner
 
   get hasMoreToReport(): boolean {
-    return this.#proposals.knownLevel >= ATTEMPT_DETAILS_LEVEL;
+    return this.#proposals.knownLevel >= LEVELS.attemptDetails;
   }
 
   machineTimeNow(): number {
@@ -401,7 +402,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     // A fork must know that the attempt has started. The rows of a cancelled run tell it; otherwise the history does.
     if (isCutOff && slot.run.cancelRequested) return;
     const hasStarted = (slot.run.pending(key)?.progress?.startedAttempt ?? 0) > 0;
-    if (isCutOff && hasStarted && (slot.executor?.call.rules ?? 0) >= 2) {
+    if (isCutOff && hasStarted && slot.executor?.call.rules.recordsStartedSteps === true) {
       const outcome = interruption(operation, 1);
       this.#own.propose(slot, { type: "Checkpoint", ...refOf(slot), key, outcome }, NO_OWNER);
     } else if (hasRows) this.#own.cancelTimer(slot, key);
@@ -480,12 +481,6 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.#own.propose(slot, isPromiseKey(key) ? { ...fired, settles: true } : fired, owner);
   }
 }
-
-/**
- * Command level required for attempt durations and recorded workers. Nodes of level 1 would drop the durations from their histories, and
- * do not know StepPlaced.
- */
-const ATTEMPT_DETAILS_LEVEL = 2;
 
 /**
  * Whether the end of a run waits while the cluster is held, because callers and event listeners act on it. A schedule ends at once: only

@@ -4,18 +4,14 @@
  */
 
 import { RaftworkError, UpgradeInProgressError } from "../../errors/index.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import {
   type Command,
   encodeCommand,
   type RunStart,
   type SentCall,
 } from "../../model/commands/command.ts";
-import {
-  KNOWN_AT_LEVEL,
-  levelOfPayloads,
-  PAYLOAD_LEVEL,
-  TRACE_LEVEL,
-} from "../../model/commands/command-levels.ts";
+import { levelOfPayloads } from "../../model/commands/command-levels.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
@@ -219,8 +215,11 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     this.#work.prepare({ run, key, owner, knownLevel }).then(
       (call) => {
         // Waiting here, and not among the proposals, keeps the order of the run's calls.
-        if (knownLevel < PAYLOAD_LEVEL && levelOfPayloads(encodeCommand(call)) > knownLevel) {
-          const levels = { commandLevel: PAYLOAD_LEVEL, knownLevel };
+        if (
+          knownLevel < LEVELS.markedPayloads &&
+          levelOfPayloads(encodeCommand(call)) > knownLevel
+        ) {
+          const levels = { commandLevel: LEVELS.markedPayloads, knownLevel };
           this.#prepareFailed(new UpgradeInProgressError({ call: key, ...levels }), true);
         } else this.#setCommand(this.#sendOf(call));
       },
@@ -278,7 +277,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   #sendOf(built: SentCall): Command {
     const { child } = this.#work;
     const call = built.type === "RunStart" && !this.isOver ? this.#traced(built) : built;
-    const knownAt = this.owner.knownLevel >= KNOWN_AT_LEVEL ? this.#work.knownAt?.() : undefined;
+    const knownAt = this.owner.knownLevel >= LEVELS.knownAt ? this.#work.knownAt?.() : undefined;
     return { type: "Send", ...refOf(this.slot), key: this.operation.key, call, child, knownAt };
   }
 
@@ -287,7 +286,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     const { logger, nodeId, knownLevel } = this.owner;
     const parent = this.slot.trace;
     const trace = activeTracing(logger)?.leaderStart(start, { nodeId, parent }) ?? parent;
-    return trace === undefined || knownLevel < TRACE_LEVEL ? start : { ...start, trace };
+    return trace === undefined || knownLevel < LEVELS.trace ? start : { ...start, trace };
   }
 
   #setCommand(command: Command): void {

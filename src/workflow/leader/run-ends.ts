@@ -11,9 +11,10 @@ import { encodeMetadata } from "../../api/metadata.ts";
 import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
-import { REPLAY_RULES_LEVEL, RULES_1_LEVEL, rulesAt } from "../../model/base/replay-rules.ts";
+import { rulesAt } from "../../model/base/replay-rules.ts";
 import {
   type Command,
   ID_BYTES,
@@ -21,7 +22,6 @@ import {
   type RunStart,
   TIMEOUT_KEY,
 } from "../../model/commands/command.ts";
-import { NESTED_START_LEVEL, TRACE_LEVEL } from "../../model/commands/command-levels.ts";
 import { nextFailureHandler } from "../../model/commands/failure-handler.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodeRunEvent } from "../../model/run-record.ts";
@@ -90,13 +90,13 @@ export class RunEnds {
   }
 
   #propose(slot: RunSlot, executor: RunExecutor, ending: RunEndingCommand): void {
-    const knowsAllSeen = this.#owner.knownLevel >= RULES_1_LEVEL;
+    const knowsAllSeen = this.#owner.knownLevel >= LEVELS.closing;
     const allSeen = ending.allSeen === true && knowsAllSeen;
     const { consumedThrough } = executor;
     const isCurrent = ending.consumedThrough === consumedThrough && ending.allSeen === allSeen;
     let command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
     const { signals, call, continuation } = executor;
-    const freesIds = signals.hasLocked && call.rules >= 2;
+    const freesIds = signals.hasLocked && call.rules.freesUnhandledIds;
     if (freesIds && command.type === "RunFail" && command.kind !== "cancelled") {
       // The next seq keeps the list from being empty: a signal may arrive before the commit.
       const next = { from: consumedThrough + 1, through: consumedThrough + 1 };
@@ -163,7 +163,7 @@ export class RunEnds {
       { ...start, runNumber: run.runNumber + 1 },
       { nodeId, link },
     );
-    return trace === undefined || knownLevel < TRACE_LEVEL ? start : { ...start, trace };
+    return trace === undefined || knownLevel < LEVELS.trace ? start : { ...start, trace };
   }
 
   /** Retries the end after an event arrived that the function had not seen. It may have seen it by now. */
@@ -183,7 +183,7 @@ export class RunEnds {
   /** Marks the run as closing, so that a stream of signals cannot keep it alive after its function has returned. */
   #close(slot: RunSlot, executor: RunExecutor): void {
     const { term, knownLevel } = this.#owner;
-    if (slot.run.is("closing") || slot.closingIn === term || knownLevel < RULES_1_LEVEL) {
+    if (slot.run.is("closing") || slot.closingIn === term || knownLevel < LEVELS.closing) {
       return;
     }
     slot.closingIn = term;
@@ -273,7 +273,8 @@ class NextStarts {
     const place = held ?? formerPlace;
     const definition = registry.get(workflowName, workflowVersion);
     // An older member would pass the slot on to a run that waits.
-    const mayMove = workflowVersion !== run.workflowVersion && knownLevel >= REPLAY_RULES_LEVEL;
+    const mayMove =
+      workflowVersion !== run.workflowVersion && knownLevel >= LEVELS.queueOfNextVersion;
     const queue = mayMove ? definition?.queue?.name : undefined;
     const waits = queue !== undefined && queue !== held?.queue;
     const nextId = idAfter(runId);
@@ -294,7 +295,7 @@ class NextStarts {
         ifRunning: "useExisting",
         ifClosed: "useExisting",
         // A continuation waits until all members have rules 1.
-        rules: rulesAt(Math.max(knownLevel, RULES_1_LEVEL)),
+        rules: rulesAt(Math.max(knownLevel, LEVELS.rules1)),
         ...historyLimits,
         runTimeoutMs,
         attributes,
@@ -305,7 +306,7 @@ class NextStarts {
         retentionMs,
         scheduledTime,
         place: waits ? { key: "", priority: 0, ...place, queue } : undefined,
-        formerPlace: knownLevel >= NESTED_START_LEVEL ? place : undefined,
+        formerPlace: knownLevel >= LEVELS.nestedStart ? place : undefined,
         // A fork's start names the original run's parent, but that parent does not wait for the fork.
         parent: run.is("hasParent") ? parent : undefined,
       };

@@ -11,8 +11,8 @@
 
 import { createHash } from "node:crypto";
 import type { PendingOperation } from "../../machine/effects.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { type Failure, ID_BYTES, type Outcome } from "../../model/commands/command.ts";
-import { CALLED_AT_LEVEL } from "../../model/commands/command-levels.ts";
 import type { NotStartedReason, StepAssignment } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
@@ -593,7 +593,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { key } = this.operation;
     const tookMs = reportedDuration(this.#tookMs, this.#owner);
     // A fork must know that the step ran beside those events, not after them.
-    const isLate = this.#hasStartedLate && this.#owner.knownLevel >= CALLED_AT_LEVEL;
+    const isLate = this.#hasStartedLate && this.#owner.knownLevel >= LEVELS.calledAt;
     const calledAtMs = isLate ? this.operation.calledAt : undefined;
     // No spread, because this runs for every step.
     const { workflowId } = run;

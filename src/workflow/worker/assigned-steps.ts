@@ -8,7 +8,8 @@
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { levelOfPayloads, PAYLOAD_LEVEL } from "../../model/commands/command-levels.ts";
+import { LEVELS } from "../../model/base/levels.ts";
+import { levelOfPayloads } from "../../model/commands/command-levels.ts";
 import {
   decodeStepAssignments,
   encodeAssignmentsAnswer,
@@ -358,7 +359,7 @@ export class AssignedSteps {
   /** An older leader would fail the step, or write a value that older members cannot read. */
   #isTooNew(what: ReportedEnd): boolean {
     const { knownLevel } = this.#options.proposals;
-    const payload = knownLevel < PAYLOAD_LEVEL ? payloadIn(what) : null;
+    const payload = knownLevel < LEVELS.markedPayloads ? payloadIn(what) : null;
     return payload !== null && levelOfPayloads(payload) > knownLevel;
   }
 

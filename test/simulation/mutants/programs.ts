@@ -4,13 +4,13 @@ import { type Mutant, mutant } from "./mutant.ts";
 export const PROGRAM_MUTANTS: readonly Mutant[] = [
   mutant("programs: assignment not shown", "a variable shows its value only after the commit", {
     file: "src/workflow/execution/context/replicated-var.ts",
-    original: "this.#options.rules < 2 ? this.#consumed : this.#assigned",
+    original: "this.#options.rules.readsOwnAssignments ? this.#assigned : this.#consumed",
     replacement: "this.#consumed",
   }),
   mutant("programs: ends before its clean-up", "a run ends while a saga is being undone", {
     file: "src/workflow/execution/function-execution.ts",
-    original: "if (this.#rules < 2 || (continuation.next !== null",
-    replacement: "if (this.#rules < 3 || (continuation.next !== null",
+    original: "if (!this.#rules.waitsForCleanUp || (continuation.next !== null",
+    replacement: "if (this.#rules.waitsForCleanUp || (continuation.next !== null",
   }),
   mutant("programs: fork keeps what was undone", "a fork ships an order that was refunded", {
     file: "src/workflow/calls/fork-plan.ts",
@@ -19,7 +19,7 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: early update not validated", "an update to a waiting run overdraws", {
     file: "src/workflow/execution/context/updates.ts",
-    original: '!isCalled && rules >= 2 ? "early" : validate !== undefined',
+    original: '!isCalled && rules.validatesEarlyUpdates ? "early" : validate !== undefined',
     replacement: "validate !== undefined",
   }),
   mutant("programs: marker answered late", "events overtake a marker in a run's past", {
@@ -29,8 +29,7 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: lost race takes a signal", "a wait consumes a signal that nobody gets", {
     file: "src/workflow/execution/executor.ts",
-    original:
-      "return this.call.rules < 2 || this.isDropped ? promise : trackListeners(promise, true);",
+    original: "return isTracked ? trackListeners(promise, true) : promise;",
     replacement: "return promise;",
   }),
   mutant("programs: handle finds a later run", "a cancel reaches the next run with that id", {
@@ -40,7 +39,7 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: input changes version", "a debounced start feeds another version", {
     file: "src/machine/starts.ts",
-    original: "(command.rules ?? 0) >= 2 ? activeStart(run, changes) : null",
+    original: "rulesOf(command.rules).guardsWaitingInput ? activeStart(run, changes) : null",
     replacement: "null as RunStart | null",
   }),
 ].map((one) => ({ ...one, simulator: "programs" }));

@@ -4,6 +4,7 @@
  */
 import type { StepOptions } from "../../../api/context.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { isInstance } from "../../../model/failure.ts";
 import type { RunExecutor } from "../executor.ts";
 
@@ -27,7 +28,7 @@ export class AgentSupport {
   }
 
   /** The run's replay rules. */
-  get rules(): number {
+  get rules(): ReplayRules {
     return this.#executor.call.rules;
   }
 
@@ -36,7 +37,7 @@ export class AgentSupport {
     const { semantics, retry } = this.#executor.steps.withDefaults(options);
     if (semantics !== "atMostOnce") return { ...options, retry };
     // Under earlier rules such a call was refused, so the history has no step for it.
-    return this.rules < 2 ? options : { ...options, semantics };
+    return this.rules.guardsAgentTools ? { ...options, semantics } : options;
   }
 
   /** Records an error that ends the run or a scope. Returns false for any other, which the model may read. */
@@ -45,7 +46,7 @@ export class AgentSupport {
       isInstance(error, CancelledError) ||
       isInstance(error, WorkflowContinuedError) ||
       isInstance(error, SagaFailedError);
-    if (!isEnding || this.rules < 2) return false;
+    if (!isEnding || !this.rules.guardsAgentTools) return false;
     this.#endings.set(error.message, error);
     return true;
   }

@@ -10,6 +10,7 @@ import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { Metadata } from "../../../api/description.ts";
 import type { GraphNodeEvents } from "../../../api/events.ts";
 import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { INHERITED_CHILD_PREFIX } from "../../../model/commands/command.ts";
 import { isInstance } from "../../../model/failure.ts";
 import { SagaCleanUp } from "../clean-up.ts";
@@ -63,7 +64,7 @@ export class GraphSupport {
     this.#executor = executor;
     const { root } = executor.operations;
     this.#calls = new ScopeOperations(executor, root);
-    this.#cleanUp = this.rules < 2 ? null : new SagaCleanUp(executor, root);
+    this.#cleanUp = this.rules.waitsForCleanUp ? new SagaCleanUp(executor, root) : null;
     // The interpreter notices the cancellation that comes with it.
     this.#cleanUp?.interrupted.catch(() => {});
   }
@@ -78,7 +79,7 @@ export class GraphSupport {
   }
 
   /** The run's replay rules. */
-  get rules(): number {
+  get rules(): ReplayRules {
     return this.#executor.call.rules;
   }
 

@@ -25,9 +25,10 @@ import {
   WorkflowNotFoundError,
   WorkflowNotRegisteredError,
 } from "../../../errors/index.ts";
+import { LEVELS } from "../../../model/base/levels.ts";
 import type { HistoryLimits } from "../../../model/base/limits.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
-import { RULES_1_LEVEL, rulesAt } from "../../../model/base/replay-rules.ts";
+import { rulesAt } from "../../../model/base/replay-rules.ts";
 import {
   type Cancel,
   type ChildEnded,
@@ -136,7 +137,7 @@ export function startChild(
     hooks: {
       failed: () => {
         const { cancelledBy } = operation.scope;
-        if (cancelledBy !== null && call.rules >= 2) operation.reject(cancelledBy);
+        if (cancelledBy !== null && call.rules.waitsForCleanUp) operation.reject(cancelledBy);
       },
       answered: (event) => {
         const copiedFrom = call.copiedFrom(event);
@@ -288,7 +289,7 @@ function startWork(
       ...owner.historyLimits,
       ...ids,
       // A call to another run waits until all members have rules 1.
-      rules: rulesAt(Math.max(knownLevel, RULES_1_LEVEL)),
+      rules: rulesAt(Math.max(knownLevel, LEVELS.rules1)),
       ...(child === null ? null : { parent: { workflowId, runId, runNumber, key } }),
       ...(scheduled === undefined ? null : { scheduledTime: scheduled.time }),
       ...(scheduled?.seed === undefined

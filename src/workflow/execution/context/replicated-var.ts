@@ -8,6 +8,7 @@
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError, VariableExistsError } from "../../../errors/index.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Outcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
 import { decodePayload, encodePayload } from "../../../model/values/payload-codec.ts";
@@ -19,8 +20,8 @@ import type { ScopeOperations } from "./scope-operations.ts";
 
 export interface VariableOptions {
   readonly limitBytes: number;
-  /** Before replay rules 2, `value` shows the newest consumed assignment, and a cancellation discards the pending ones. */
-  readonly rules: number;
+  /** Without `readsOwnAssignments`, `value` shows the newest consumed assignment, and a cancellation discards the pending ones. */
+  readonly rules: ReplayRules;
   /**
    * Checks that a call is made in the run's turn.
    * @throws {ContextMisuseError} when it is not.
@@ -54,7 +55,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   get value(): T {
-    const payload = this.#options.rules < 2 ? this.#consumed : this.#assigned;
+    const payload = this.#options.rules.readsOwnAssignments ? this.#assigned : this.#consumed;
     if (this.#frozen?.payload === payload) return this.#frozen.value;
     const value = deepFreeze(decodePayload(payload, this.#name)) as T;
     // Dates, maps and typed arrays cannot be frozen, so each read returns a new copy.
@@ -98,7 +99,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   #assign(value: T, result: (committed: unknown) => unknown): Promise<unknown> {
-    const outlivesCancel = this.#options.rules >= 2;
+    const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const outcome = this.encode(value);
     // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
     const own =
@@ -157,7 +158,8 @@ export function openVariable<T>(
       executor.enter(call);
     },
     assign: (work, hooks) => {
-      const isShielded = rules >= 2 && scope.cancelledBy !== null && executor.cleanUp.isShielding;
+      const isShielded =
+        rules.waitsForCleanUp && scope.cancelledBy !== null && executor.cleanUp.isShielding;
       if (!isShielded) return calls.create(base, { name, work, hooks }).promise;
       const key = `${scope.path}${base}#${scope.countShielded(base)}`;
       const calledAt = executor.now;
@@ -175,7 +177,7 @@ export function openVariable<T>(
     return cell;
   };
   const failed = (): void => {
-    if (rules >= 2) scope.removeVariable(name);
+    if (rules.freesFailedVariable) scope.removeVariable(name);
   };
   const { promise } = calls.create(base, { name, work, hooks: { map, failed } });
   return promise as Promise<ReplicatedVar<T>>;

@@ -32,6 +32,7 @@ import type {
 } from "../../../api/typed-context.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { type Duration, parseTimeLeft, timeToMs } from "../../../util/duration.ts";
 import type { Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
@@ -277,7 +278,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   /** Only built-in workflows read it. */
-  get replayRules(): number {
+  get replayRules(): ReplayRules {
     return this.#executor.call.rules;
   }
 

@@ -8,6 +8,7 @@
 import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { SagaStepOptions } from "../../../api/saga.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
+import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { isInstance } from "../../../model/failure.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { StepWork } from "../operation.ts";
@@ -50,10 +51,12 @@ export class SagaRun {
   /** Null in a run of replay rules 2, whose sagas have a SagaCleanUp. */
   readonly #earlier: EarlierCleanUp | null;
 
-  constructor(name: string, outer: SagaRun | null, rules: number) {
+  constructor(name: string, outer: SagaRun | null, rules: ReplayRules) {
     this.#name = name;
     this.#outer = outer;
-    this.#earlier = rules < 2 ? new EarlierCleanUp(outer === null ? null : outer.#earlier) : null;
+    this.#earlier = rules.waitsForCleanUp
+      ? null
+      : new EarlierCleanUp(outer === null ? null : outer.#earlier);
   }
 
   /** `ctx.step` in a saga. */
@@ -163,7 +166,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
   }
   const saga = new SagaRun(name, outer, rules);
   const runOrUndo = async (scope: Scope): Promise<T> => {
-    const cleanUp = rules < 2 ? null : new SagaCleanUp(executor, scope);
+    const cleanUp = rules.waitsForCleanUp ? new SagaCleanUp(executor, scope) : null;
     try {
       if (cleanUp === null) return await run(scope, saga);
       const result = await Promise.race([run(scope, saga), cleanUp.interrupted]);
@@ -193,7 +196,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
     });
   const bounds = { isShielded: false, timeoutMs: null };
   const runIt = (): Promise<T> =>
-    runScope(calls, { name, run: rules < 2 ? runOrUndo : runWatched, ...bounds });
+    runScope(calls, { name, run: rules.waitsForCleanUp ? runWatched : runOrUndo, ...bounds });
   const promise = outer === null ? runIt() : outer.runInner(saga, runIt);
   return executor.trackPart(promise, calls.scope);
 }

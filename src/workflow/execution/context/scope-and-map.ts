@@ -98,7 +98,7 @@ async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCal
     executor.operations.cancel(scope, abortedBy(name, abortSignal));
   };
   abortSignal?.addEventListener("abort", aborted);
-  const isShield = isShielded && call.isInner !== true && executor.call.rules >= 2;
+  const isShield = isShielded && call.isInner !== true && executor.call.rules.waitsForCleanUp;
   if (isShield) executor.cleanUp.shields.add(scope);
   try {
     const result = await call.run(scope);
@@ -107,7 +107,7 @@ async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCal
   } catch (error) {
     const timedOut = deadline?.cancelledBy();
     if (timedOut === undefined || error !== timedOut) throw error;
-    const cause = executor.call.rules < 1 ? { cause: error } : null;
+    const cause = executor.call.rules.timeoutHasNoCause ? null : { cause: error };
     throw new ScopeTimeoutError({ scopeName: name, timeoutMs: timeoutMs ?? 0, ...cause });
   } finally {
     abortSignal?.removeEventListener("abort", aborted);
@@ -179,7 +179,8 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
         results[index] = await call.run(scope, item, index);
         done += 1;
       } catch (error) {
-        const isLost = hasFailed && executor.call.rules >= 2 && isInstance(error, SagaFailedError);
+        const isLost =
+          hasFailed && executor.call.rules.waitsForCleanUp && isInstance(error, SagaFailedError);
         if (isLost) executor.cleanUp.uncaught(error, parent);
         hasFailed = true;
         reject(error);

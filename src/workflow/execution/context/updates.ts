@@ -137,7 +137,8 @@ async function outcomeOf(
     const { payload } = encodeChecked(await call(), { field, limitBytes });
     return { type: "value", payload };
   } catch (error) {
-    const isCancelled = executor.call.rules >= 2 && executor.operations.root.cancelledBy !== null;
+    const isCancelled =
+      executor.call.rules.waitsForCleanUp && executor.operations.root.cancelledBy !== null;
     const failedSaga = isCancelled ? failedSagaIn(error) : null;
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
     return { type: "failure", failure: failureOf(error) };
@@ -206,7 +207,8 @@ export function validateUpdate(
     }
   }
   const { isCalled, rules } = executor.call;
-  const found = !isCalled && rules >= 2 ? "early" : validate !== undefined && !isExclusive;
+  const found =
+    !isCalled && rules.validatesEarlyUpdates ? "early" : validate !== undefined && !isExclusive;
   return encodeChecked(isChecked ? [found, input] : found, { field: VERDICT, limitBytes: Infinity })
     .payload;
 }

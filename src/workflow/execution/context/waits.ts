@@ -71,7 +71,7 @@ export function waitForSignal<P>(
   const { signals } = executor;
   signals.checkWait(name);
   const base = countedAs("signal", name);
-  const isEarly = executor.call.rules < 2;
+  const isEarly = !executor.call.rules.tracksAllRaces;
   const buffered = isEarly && scope.cancelledBy === null ? signals.take(name) : undefined;
   if (buffered !== undefined) {
     scope.count(base);

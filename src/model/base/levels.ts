@@ -1,0 +1,50 @@
+/**
+ * The command level that all members need before a behaviour is used. Code compares the known level with a name from this table.
+ * `model/commands/command-levels.ts` has the levels of whole commands and fields, which the leader checks for every proposal.
+ */
+export const LEVELS = {
+  /** Every version supports this level. Assumed for members that advertise none. */
+  first: 1,
+
+  /** Replay rules 1. Children and continuations wait for this level, so they never have rules 0. */
+  rules1: 2,
+  /** `RunStart.searchable`. Older members would not index the run. */
+  searchable: 2,
+  /** `keepId`, `workflowName` and `follow` of a call. Older members remember a signal's id only for the dedupe window. */
+  callTargets: 2,
+  /** RunClosing, and `allSeen` of a run's end, which keep a stream of messages from holding the end up. */
+  closing: 2,
+  /** Durations and workers of attempts. Older members would drop the durations from their histories, and do not know StepPlaced. */
+  attemptDetails: 2,
+
+  /** `RunStart.formerPlace` and `ForkOrigin.keepsIds`. They are nested in a fork or a continuation, where `levelOfCommand` does not look. */
+  nestedStart: 3,
+  /** `RunStart.trace`, also in nested starts. Apply encodes starts again, so an older member would write a history without it. */
+  trace: 3,
+  /** Labels and `votersMax` of members, which older members do not store. */
+  labels: 3,
+  /** `Admit.nextInCycle`, which carries the order of a queue's keys to the next leader. */
+  queueCycle: 3,
+  /** The signal that switches a schedule to planning its times. Older members could not replay the schedule after it. */
+  schedulePlans: 3,
+
+  /** Replay rules 2. */
+  rules2: 4,
+  /** A continuation to another workflow version takes the queue of that version. */
+  queueOfNextVersion: 4,
+  /** `ForkOrigin.inherited`. Older members would run the kept steps of a fork again. */
+  forkInheritance: 4,
+  /** EnvironmentSet, which holds a copy of a PostgreSQL database. */
+  environment: 4,
+  /** The leader proposes an update with the input that its validation returns. */
+  checkedInput: 4,
+  /** `Checkpoint.calledAtMs`. Older members would drop it from their histories. */
+  calledAt: 4,
+  /** `Send.knownAt`, which keeps a call from reaching a later run with the same number. */
+  knownAt: 4,
+  /** Payloads with metadata, registered types or `onFailure`, which older members would misread. `levelOfPayloads` finds them. */
+  markedPayloads: 4,
+
+  /** Replay rules 3. */
+  rules3: 5,
+} as const;
