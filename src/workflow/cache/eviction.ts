@@ -15,6 +15,7 @@ import { heldAt } from "../../machine/queues.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Operation } from "../execution/operation.ts";
+import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { areChildCancelsRequested } from "../leader/children.ts";
 import type { ActiveRunSource } from "../leader/dispatcher.ts";
 import { waitsForSignalsOnly } from "../leader/run-ends.ts";
@@ -189,7 +190,7 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
   if (hasUnadopted(run)) return false;
   for (const operation of executor.pending()) {
     const { key, work, stoppedBy } = operation;
-    if (work.type === "wait" || work.type === "child") continue;
+    if (!WORK_KINDS[work.type].hasTask) continue;
     if (stoppedBy === null && isOnlyQueued?.(slot, operation) === true) continue;
     const timer = timedOperation(run, key);
     if (timer === undefined || work.type === "assign" || stoppedBy !== null) return false;

@@ -228,7 +228,7 @@ export class Delivery {
       return;
     }
     if (!this.#inspector.fits(pending, event)) return;
-    this.#executor.consume(event, pending.work.type === "verdict" ? key : undefined);
+    this.#executor.consume(event, pending.work.type === "markerRecord");
     this.#settle(pending, command);
   }
 
@@ -281,7 +281,7 @@ export class Delivery {
       this.#executor.consume(event);
       this.#call.abandonHandlers();
     } else if (command.type === "Checkpoint" && isPatchKey(key)) {
-      this.#executor.consume(event, key);
+      this.#executor.consume(event, true);
       this.#orBlock(() => {
         const missing = patches.learn(key, command.outcome);
         if (missing !== null) throw this.#inspector.divergence(event.seq, missing);

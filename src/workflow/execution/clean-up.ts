@@ -8,8 +8,8 @@
 import { CancelledError, type SagaFailedError } from "../../errors/index.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
-import { isPatchKey } from "./patches.ts";
 import type { Scope } from "./scope.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** How many assignments in a row a saga waits for. They may come from the code around it, which must not keep it from compensating. */
 const ASSIGNMENTS_MAX = 16;
@@ -98,8 +98,7 @@ export class SagaCleanUp extends CleanUp {
 
   /** Returns the error for a step or a call to another run that may not start, because this saga or one around it has failed. */
   refusal(operation: Operation): CancelledError | null {
-    const { type } = operation.work;
-    return type === "step" || type === "send" ? this.refusalIn(operation.scope) : null;
+    return WORK_KINDS[operation.work.type].hasEffect ? this.refusalIn(operation.scope) : null;
   }
 
   /** The same for any step in a scope. */
@@ -235,7 +234,7 @@ export class RunCleanUp extends CleanUp {
   /** True if a new operation belongs to the clean-up. Others never start once the function has ended. */
   admits(operation: Operation): boolean {
     const { work } = operation;
-    if (work.type === "verdict" || isPatchKey(operation.key)) return true;
+    if (work.type === "verdict" || WORK_KINDS[work.type].isMarker) return true;
     if (work.type === "assign" && work.requestId !== undefined) return true;
     return work.type === "assign" && work.outlivesCancel === true
       ? this.isShielding || operation.scope.cancelledBy !== null
@@ -260,7 +259,7 @@ export class RunCleanUp extends CleanUp {
       const { type } = operation.work;
       return (
         type === "assign" ||
-        isPatchKey(operation.key) ||
+        WORK_KINDS[type].isMarker ||
         (!operation.isInner && isCleaningUp(operation))
       );
     });
@@ -273,7 +272,7 @@ export class RunCleanUp extends CleanUp {
 function isCleaningUp({ scope, work }: Operation): boolean {
   if (scope.cancelledBy !== null) return true;
   const shield = scope.shieldBelow(null);
-  return shield === "cleanUp" || (shield !== null && work.type !== "timer" && work.type !== "wait");
+  return shield === "cleanUp" || (shield !== null && !WORK_KINDS[work.type].isWaiting);
 }
 
 function some<T>(items: Iterable<T>, matches: (item: T) => boolean): boolean {

@@ -39,7 +39,7 @@ import type { ForkMemory } from "./fork-memory.ts";
 import { FunctionExecution, type RunMetadata } from "./function-execution.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
-import { isPatchKey, Patches } from "./patches.ts";
+import { Patches } from "./patches.ts";
 import { hasListener, isUnused, suppressUnhandled, trackListeners } from "./promise-listeners.ts";
 import { Continuation, type FunctionEnding } from "./run-ending.ts";
 import { RunInspector } from "./run-inspector.ts";
@@ -48,6 +48,7 @@ import type { Scope } from "./scope.ts";
 import { Signals } from "./signals.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { TurnTaker } from "./turn-queue.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 export type {
   ExecutorOwner,
@@ -362,8 +363,7 @@ export class RunExecutor implements TurnTaker {
       if (this.hasResumed) this.isPaused = false;
       return [...held, ...created];
     }
-    const hasEffect = ({ work }: Operation): boolean =>
-      work.type === "step" || work.type === "send";
+    const hasEffect = ({ work }: Operation): boolean => WORK_KINDS[work.type].hasEffect;
     if (this.progress.state !== "live") return created;
     this.#beforeCancel = [...held, ...created.filter(hasEffect)];
     return created.filter((operation) => !hasEffect(operation));
@@ -399,11 +399,10 @@ export class RunExecutor implements TurnTaker {
       operation.admitted(this.#now, this.consumedThrough);
   }
 
-  /** Removes the head of the queue and advances the run's time, unless `key` is that of a marker, which may be removed from the code. */
-  consume(event: RunEvent, key?: string): void {
+  /** Removes the head of the queue and advances the run's time, unless the event records a marker, which may be removed from the code. */
+  consume(event: RunEvent, isMarker = false): void {
     this.#queue.take();
-    const isTimeless = key !== undefined && this.call.rules.answersMarkersFirst && isPatchKey(key);
-    if (!isTimeless) this.#now = event.machineTime;
+    if (!isMarker || !this.call.rules.answersMarkersFirst) this.#now = event.machineTime;
     this.#historyBytes = event.historyBytes;
   }
 
@@ -486,7 +485,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#halted) return operation;
     if (this.call.isCleaningUp && !this.cleanUp.admits(operation)) return operation;
     // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.
-    const isRacing = options.work.type === "wait" || options.work.type === "timer";
+    const isRacing = WORK_KINDS[options.work.type].isWaiting;
     if (isRacing || this.signals.hasOpenWait) void this.trackListeners(operation.promise);
     // A step that is not awaited may enter a race after it has ended.
     if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();

@@ -14,8 +14,8 @@ import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/commands/
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
-import { isPatchKey } from "./patches.ts";
 import type { Scope } from "./scope.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** A call of an update handler that the fork may have to stop. */
 interface HandlerCall {
@@ -130,7 +130,8 @@ export class ForkMemory {
     const { key, work } = operation;
     const call = CURRENT_CALL.getStore();
     if (call === undefined || this.#calls.get(call.scope.path) !== call) return;
-    if (key.startsWith(call.scope.path) || operation.isInner || isPatchKey(key)) return;
+    if (key.startsWith(call.scope.path) || operation.isInner || WORK_KINDS[work.type].isMarker)
+      return;
     if (work.type === "assign" || this.holds(key)) return;
     if (call.stoppedBy === undefined) call.outside.push(operation);
     else this.#executor.operations.cancelOne(operation, call.stoppedBy);

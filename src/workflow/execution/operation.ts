@@ -36,6 +36,7 @@ import { InvariantError, invariant } from "../../util/assert.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
 import type { Registry } from "./registry.ts";
 import type { Scope } from "./scope.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** Where the attempts of a step may run. */
 export type RunOn = "any" | "auto" | "leader" | "others" | { readonly label: string };
@@ -129,7 +130,7 @@ export interface AttributesWork extends Pick<AttributesSet, "attributes" | "remo
   readonly type: "attributes";
 }
 
-/** The leader's work for an operation. `wait` means none: events or local state settle it. */
+/** The leader's work for an operation. `wait` means none: events or local state settle it. `WORK_KINDS` has the properties of each kind. */
 export type OperationWork =
   | StepWork
   /** With a request id, this is the result of that update. */
@@ -141,7 +142,12 @@ export type OperationWork =
       readonly outlivesCancel?: boolean | undefined;
     }
   | { readonly type: "timer"; readonly due: TimerSet["due"] }
-  | { readonly type: "patch" }
+  /** A question of `ctx.patched`, which `Patches` answers in a turn of its own. */
+  | { readonly type: "marker" }
+  /** The record of an answer that the function already has. `decide` is called between two turns. */
+  | { readonly type: "markerRecord"; readonly decide: () => Outcome }
+  /** A question of `ctx.patched` without the rule `answersMarkersFirst`: the leader's record answers it. */
+  | { readonly type: "loggedMarker" }
   /** A decision of the leader that other nodes cannot repeat. It is called between two turns. */
   | { readonly type: "verdict"; readonly decide: () => Outcome }
   | AttributesWork
@@ -266,7 +272,7 @@ export class Operation {
 
   /** True for a step or a call to another run that has succeeded. */
   get hasEffect(): boolean {
-    return this.#state === "resolved" && (this.work.type === "step" || this.work.type === "send");
+    return this.#state === "resolved" && WORK_KINDS[this.work.type].hasEffect;
   }
 
   /**

@@ -60,7 +60,7 @@ export class Patches {
     const operation = this.#create({
       key,
       name: id,
-      work: { type: executor.call.rules.answersMarkersFirst ? "wait" : "patch" },
+      work: { type: executor.call.rules.answersMarkersFirst ? "marker" : "loggedMarker" },
       hooks: { map: (isPatched) => this.#answer(key, isPatched === true) },
     });
     this.#open.set(key, operation);
@@ -95,7 +95,7 @@ export class Patches {
       };
     };
     const map = (): boolean => this.unrecorded.delete(recording);
-    const work = { type: "verdict", decide } as const;
+    const work = { type: "markerRecord", decide } as const;
     const recording = this.#create({ key, name, work, hooks: { map } });
     this.unrecorded.add(recording);
     return true;

@@ -1,29 +1,16 @@
 /** RunInspector checks that a run's function does on this node what its history records, and builds the errors for when it does not. */
 import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts";
-import type { Command, Outcome } from "../../model/commands/command.ts";
+import type { Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { ExecutorOwner } from "./executor-owner.ts";
-import type { Operation, OperationWork } from "./operation.ts";
+import type { Operation } from "./operation.ts";
 import { type FunctionEnding, outcomeOfEnd } from "./run-ending.ts";
 import { compareOutcomes } from "./verification.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** With `verifyDeterminism: "sampled"`, one run in this many is verified. */
 const SAMPLE = 16;
-
-/** Event types that are valid for each kind of work. Only the keys of promises occur in a PromiseSettled. */
-const FITTING: Readonly<Record<OperationWork["type"], readonly Command["type"][]>> = {
-  step: ["Checkpoint", "StepAttemptFailed"],
-  assign: ["Checkpoint", "UpdateCompleted"],
-  timer: ["TimerFired", "PromiseSettled"],
-  patch: ["Checkpoint"],
-  verdict: ["Checkpoint"],
-  // A call that could not be sent has a Checkpoint with a failure.
-  send: ["Sent", "Checkpoint"],
-  child: ["ChildEnded"],
-  wait: ["PromiseSettled"],
-  attributes: ["AttributesSet"],
-};
 
 /** Checks one run on this node. */
 export class RunInspector {
@@ -57,7 +44,7 @@ export class RunInspector {
 
   /** Returns false, and blocks the run, if the event's type does not fit the operation. */
   fits(operation: Operation, { command, seq }: RunEvent): boolean {
-    if (FITTING[operation.work.type].includes(command.type)) return true;
+    if (WORK_KINDS[operation.work.type].events.includes(command.type)) return true;
     this.#executor.block(this.divergence(seq, `${operation.key} (${command.type})`));
     return false;
   }

@@ -39,6 +39,7 @@ import type { TurnWork } from "../execution/executor-owner.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import type { Operation, SendOwner } from "../execution/operation.ts";
 import type { Registry } from "../execution/registry.ts";
+import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { Backlog } from "./backlog.ts";
 import { ChildAdoptions, childCancels, needsAdoption } from "./children.ts";
 import { DeferredTasks } from "./deferred-tasks.ts";
@@ -370,8 +371,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Starts the task of a pending operation, once per term. */
   #task(slot: RunSlot, operation: Operation): void {
     const { type } = operation.work;
-    if (this.term === null || type === "wait" || type === "child") return;
-    if (this.#isClusterHeld && (type === "step" || type === "send")) return;
+    const { hasTask, hasEffect } = WORK_KINDS[type];
+    if (this.term === null || !hasTask || (this.#isClusterHeld && hasEffect)) return;
     const known = slot.tasks.get(operation.key);
     if (known !== undefined) {
       known.adopt(operation);
@@ -612,7 +613,9 @@ function createTask(options: TaskOptions): Task {
       return new AttributesTask(options, work);
     case "assign":
     case "timer":
-    case "patch":
+    case "marker":
+    case "markerRecord":
+    case "loggedMarker":
     case "verdict":
     case "wait":
     case "child":

@@ -103,9 +103,9 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
           ? ({ type: "Checkpoint", ...ref, key, outcome } as const)
           : ({ type: "UpdateCompleted", ...ref, key, outcome, requestId } as const);
       this.owner.propose(command, this, this);
-    } else if (work.type === "verdict") {
+    } else if (work.type === "verdict" || work.type === "markerRecord") {
       this.owner.propose({ type: "Checkpoint", ...ref, key, outcome: work.decide() }, this, this);
-    } else if (work.type === "patch") {
+    } else if (work.type === "loggedMarker") {
       const payload = encodePayload(!isInOldBranch(this.slot, key), {
         field: key,
         limitBytes: 100,

@@ -33,7 +33,6 @@ import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import { NO_MORE_SIGNALS_KEY } from "../execution/function-execution.ts";
-import { isPatchKey } from "../execution/patches.ts";
 import { hasListener, isAwaited } from "../execution/promise-listeners.ts";
 import type { Registry } from "../execution/registry.ts";
 import type {
@@ -44,6 +43,7 @@ import type {
 } from "../execution/run-ending.ts";
 import { endingAt } from "../execution/run-ending.ts";
 import { activeTracing } from "../execution/tracing.ts";
+import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -221,7 +221,7 @@ export function waitsForSignalsOnly({ state, signals, operations }: RunExecutor)
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
     // The leader is about to answer a marker.
-    if (isPatchKey(key)) return false;
+    if (WORK_KINDS[work.type].isMarker) return false;
     // An operation that lost a race is not awaited.
     if (work.type !== "wait" && hasListener(promise)) return false;
     // A durable promise can be settled until the run ends.
@@ -355,7 +355,7 @@ function leftoversOf(executor: RunExecutor): Leftovers {
   const areWaiting = signals.running > 0;
   for (const { key, work } of executor.pending()) {
     // Waits and timers that lost a race need no warning.
-    if (work.type === "step" || work.type === "assign" || work.type === "send") abandoned.push(key);
+    if (WORK_KINDS[work.type].isMissed) abandoned.push(key);
     else if (areWaiting && work.type === "wait") waiting.push(key);
   }
   const untaken = signals.untaken().map(({ name }) => name);
