@@ -2,7 +2,6 @@
 
 import type { CallBounds, ForkRequest, RunTarget } from "../../api/service.ts";
 import {
-  ForkRefusedError,
   InvalidArgumentError,
   PayloadTooLargeError,
   WorkflowAlreadyStartedError,
@@ -20,7 +19,6 @@ import {
   type EarlierSeed,
   encodeCommand,
   type ForkInheritance,
-  type ForkOrigin,
   type QueueEntry,
   type RunFork,
   type RunStart,
@@ -39,14 +37,9 @@ import { startsImmediately } from "../execution/function-execution.ts";
 import type { Registry } from "../execution/registry.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
-import {
-  type EventSummary,
-  isEffect,
-  isInterruption,
-  isMessage,
-  summarize,
-} from "./fork-events.ts";
+import { type EventSummary, isInterruption, isMessage, readSourceHistory } from "./fork-events.ts";
 import { type ForkPlan, type ForkSource, planFork, repeatedKeys } from "./fork-plan.ts";
+import { ancestorsOf, checkSuccessor, isRepaired } from "./fork-relatives.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
@@ -75,9 +68,6 @@ export interface PendingFork {
   readonly above: readonly string[];
   readonly done: Promise<unknown>;
 }
-
-/** Number of runs above a child whose forks its own fork considers. */
-const ANCESTORS_MAX = 16;
 
 /** The dependencies of building a fork. */
 type PrepareOptions = Pick<
@@ -147,57 +137,6 @@ export async function previewFork(
   return { repeated: repeatedKeys(events, plan), openChildren: plan.openChildren, isHandled };
 }
 
-/** Checks that a fork may have the workflow id of its run. */
-async function checkSuccessor(
-  run: RunView,
-  { from }: ForkRequest,
-  options: PrepareOptions,
-): Promise<void> {
-  const { workflowId, status } = run;
-  if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
-  if (from !== null) return;
-  await checkOtherForks(run, options);
-  if (status !== "completed") await checkForksAbove(run, options);
-}
-
-/** Returns the stored runs above a run, the nearest first, with the keys of their children. */
-function ancestorsOf(
-  run: RunView,
-  { applyLoop, reader }: PrepareOptions,
-): { readonly parent: RunView; readonly key: string }[] {
-  const ancestors = [];
-  for (let child = run; ancestors.length < ANCESTORS_MAX; ) {
-    const start = reader.eventAt(child, 0)?.command;
-    const link = start?.type === "RunStart" ? start.parent : undefined;
-    const parent = link && applyLoop.machine.findRun(link.workflowId, link.runNumber);
-    if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) break;
-    ancestors.push({ parent, key: link.key });
-    child = parent;
-  }
-  return ancestors;
-}
-
-/** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
-async function checkForksAbove(run: RunView, options: PrepareOptions): Promise<void> {
-  for (const { parent, key } of ancestorsOf(run, options)) {
-    for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
-      const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
-      if (fork === undefined || !(await takesOver(fork, key, options.reader))) {
-        const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
-        throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
-      }
-      to = fork.forkedTo;
-    }
-  }
-}
-
-/** True if a fork has copied or kept the start of a child. */
-async function takesOver(fork: RunView, key: string, reader: RunReader): Promise<boolean> {
-  const { events } = await readSourceHistory(fork, reader);
-  const runId = events.find((event) => event.type === "Sent" && event.key === key)?.runId;
-  return runId !== undefined && Buffer.compare(runId, fork.runId) !== 0;
-}
-
 /**
  * Builds the fork that resumes the newest run of a child; null if that is running, has completed or is no longer stored.
  * @throws {ForkRefusedError}
@@ -212,65 +151,6 @@ export async function childFork(
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
   const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
   return forkAt(prepared, LEVELS.forkInheritance);
-}
-
-/** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
-async function checkOtherForks(run: RunView, { applyLoop, reader }: PrepareOptions): Promise<void> {
-  const { workflowId } = run;
-  const isLater = (to: RunName | undefined): to is RunName =>
-    to?.workflowId === workflowId && to.runNumber > run.runNumber;
-  if (applyLoop.machine.isNewest(run)) return;
-  const forks = new Set<number>();
-  for (let source: RunView | undefined = run; source !== undefined; ) {
-    for (let to = source.forkedTo; isLater(to); ) {
-      const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
-      if (fork === undefined || fork.status === "running" || (await hadEffect(fork, reader))) {
-        const unclear = `run ${to.runNumber} has resumed it`;
-        throw new ForkRefusedError({ workflowId, index: 0, unclear });
-      }
-      forks.add(to.runNumber);
-      to = fork.forkedTo;
-    }
-    const from: ForkOrigin | undefined = (await readSourceHistory(source, reader)).start.forkedFrom;
-    const found: RunView | undefined =
-      from && applyLoop.machine.findRun(workflowId, from.runNumber);
-    source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
-  }
-  for (const { seq: index, signalId: requestId } of (await readSourceHistory(run, reader)).events) {
-    const sent =
-      requestId && applyLoop.machine.requestResult({ type: "Signal", workflowId, requestId });
-    if (sent?.type !== "call" || sent.outcome !== "done" || forks.has(sent.runNumber)) continue;
-    if (sent.runNumber <= run.runNumber) continue;
-    const unclear = `one of its signals was sent again to run ${sent.runNumber}`;
-    throw new ForkRefusedError({ workflowId, index, unclear });
-  }
-}
-
-/** True if an ended fork may have had an effect of its own. */
-async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
-  if (fork.status !== "failed" && fork.status !== "terminated") return true;
-  const { events } = await readSourceHistory(fork, reader);
-  const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
-  return (
-    (fork.startedSteps?.length ?? 0) > 0 ||
-    own.some((event) => isEffect(event) || isInterruption(event))
-  );
-}
-
-/** True for the end of a child that has been forked since, under its own workflow id. */
-function isRepaired({ childEnd: end, key }: EventSummary, options: PrepareOptions): boolean {
-  const { machine } = options.applyLoop;
-  const newest = end !== null && "workflowId" in end ? machine.findRun(end.workflowId) : undefined;
-  if (end === null || newest === undefined || newest.runNumber === 1) return false;
-  if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
-  const { workflowId, runNumber } = newest;
-  let before = machine.findRun(workflowId, runNumber - 1);
-  while (before?.status === "continuedAsNew")
-    before = machine.findRun(workflowId, before.runNumber - 1);
-  if (before !== undefined) return before.forkedTo?.workflowId === workflowId;
-  const start = options.reader.eventAt(newest, 0)?.command;
-  const { forkedFrom, parent } = start?.type === "RunStart" ? start : {};
-  return forkedFrom?.workflowId === workflowId && parent?.key === key;
 }
 
 /** Returns the updates that a fork has taken over under a new id, because their callers had their results. */
@@ -454,34 +334,6 @@ function queueEntryOf(
   const definition = registry.get(start.workflowName, workflowVersion ?? start.workflowVersion);
   const queue = definition?.queue?.name;
   return queue === undefined ? former : { key: "", priority: 0, ...former, queue };
-}
-
-/** Reads the run's start and a summary of each event. */
-async function readSourceHistory(
-  run: RunView,
-  reader: RunReader,
-): Promise<{ readonly start: RunStart; readonly events: readonly EventSummary[] }> {
-  const { workflowId, runNumber, historyLength } = run;
-  const events: EventSummary[] = [];
-  let start: RunStart | null = null;
-  while (events.length < historyLength) {
-    const page = await reader.events(run, events.length);
-    const [first] = page.events;
-    // The run has been deleted meanwhile, or is being deleted.
-    if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    for (const event of page.events) {
-      const { command } = event;
-      // Each start that arrived before the function was called replaced input, metadata and trace.
-      if (command.type === "RunStart") {
-        const first: RunStart = start ?? command;
-        const { metadata, trace } = first.forkedFrom === undefined ? command : first;
-        start = { ...first, input: command.input, metadata, trace };
-      }
-      events.push(summarize(event));
-    }
-  }
-  invariant(start !== null, () => `${workflowId} has a history that does not start with RunStart`);
-  return { start, events };
 }
 
 /** Returns what the fork takes over apart from events. */

@@ -1,8 +1,18 @@
 /** What the planning of a fork needs to know about each event of a history. */
-import { type Command, decodeCommand, type Failure } from "../../model/commands/command.ts";
+
+import { WorkflowNotFoundError } from "../../errors/index.ts";
+import type { RunView } from "../../machine/machine.ts";
+import {
+  type Command,
+  decodeCommand,
+  type Failure,
+  type RunStart,
+} from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
+import { invariant } from "../../util/assert.ts";
 import { answerOf, isPatchKey } from "../execution/patches.ts";
+import type { RunReader } from "./run-reader.ts";
 
 /** The parts of an event that a fork needs. */
 export interface EventSummary {
@@ -108,4 +118,32 @@ export function hasFailed(event: EventSummary): boolean {
   if (type === "ChildEnded") return outcome !== "completed";
   if (type === "UpdateCompleted") return false;
   return type === "StepAttemptFailed" || (key !== "" && failure !== null);
+}
+
+/** Reads the run's start and a summary of each event. */
+export async function readSourceHistory(
+  run: RunView,
+  reader: RunReader,
+): Promise<{ readonly start: RunStart; readonly events: readonly EventSummary[] }> {
+  const { workflowId, runNumber, historyLength } = run;
+  const events: EventSummary[] = [];
+  let start: RunStart | null = null;
+  while (events.length < historyLength) {
+    const page = await reader.events(run, events.length);
+    const [first] = page.events;
+    // The run has been deleted meanwhile, or is being deleted.
+    if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
+    for (const event of page.events) {
+      const { command } = event;
+      // Each start that arrived before the function was called replaced input, metadata and trace.
+      if (command.type === "RunStart") {
+        const first: RunStart = start ?? command;
+        const { metadata, trace } = first.forkedFrom === undefined ? command : first;
+        start = { ...first, input: command.input, metadata, trace };
+      }
+      events.push(summarize(event));
+    }
+  }
+  invariant(start !== null, () => `${workflowId} has a history that does not start with RunStart`);
+  return { start, events };
 }

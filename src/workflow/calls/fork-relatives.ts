@@ -1,0 +1,134 @@
+/** What a fork must know of other runs: the earlier forks of its source, the runs above it, and the forks of its children. */
+
+import type { ForkRequest } from "../../api/service.ts";
+import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
+import type { RunView } from "../../machine/machine.ts";
+import type { ForkOrigin } from "../../model/commands/command.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
+import { type EventSummary, isEffect, isInterruption, readSourceHistory } from "./fork-events.ts";
+import type { RunReader } from "./run-reader.ts";
+
+interface RelativesOptions {
+  readonly applyLoop: ApplyLoop;
+  readonly reader: RunReader;
+}
+
+/** Number of runs above a child whose forks its own fork considers. */
+const ANCESTORS_MAX = 16;
+
+/** Checks that a fork may have the workflow id of its run. */
+export async function checkSuccessor(
+  run: RunView,
+  { from }: ForkRequest,
+  options: RelativesOptions,
+): Promise<void> {
+  const { workflowId, status } = run;
+  if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
+  if (from !== null) return;
+  await checkOtherForks(run, options);
+  if (status !== "completed") await checkForksAbove(run, options);
+}
+
+/** Returns the stored runs above a run, the nearest first, with the keys of their children. */
+export function ancestorsOf(
+  run: RunView,
+  { applyLoop, reader }: RelativesOptions,
+): { readonly parent: RunView; readonly key: string }[] {
+  const ancestors = [];
+  for (let child = run; ancestors.length < ANCESTORS_MAX; ) {
+    const start = reader.eventAt(child, 0)?.command;
+    const link = start?.type === "RunStart" ? start.parent : undefined;
+    const parent = link && applyLoop.machine.findRun(link.workflowId, link.runNumber);
+    if (!link || !parent || Buffer.compare(parent.runId, link.runId) !== 0) break;
+    ancestors.push({ parent, key: link.key });
+    child = parent;
+  }
+  return ancestors;
+}
+
+/** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
+async function checkForksAbove(run: RunView, options: RelativesOptions): Promise<void> {
+  for (const { parent, key } of ancestorsOf(run, options)) {
+    for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
+      const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
+      if (fork === undefined || !(await takesOver(fork, key, options.reader))) {
+        const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
+        throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
+      }
+      to = fork.forkedTo;
+    }
+  }
+}
+
+/** True if a fork has copied or kept the start of a child. */
+async function takesOver(fork: RunView, key: string, reader: RunReader): Promise<boolean> {
+  const { events } = await readSourceHistory(fork, reader);
+  const runId = events.find((event) => event.type === "Sent" && event.key === key)?.runId;
+  return runId !== undefined && Buffer.compare(runId, fork.runId) !== 0;
+}
+
+/** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
+async function checkOtherForks(
+  run: RunView,
+  { applyLoop, reader }: RelativesOptions,
+): Promise<void> {
+  const { workflowId } = run;
+  const isLater = (to: RunName | undefined): to is RunName =>
+    to?.workflowId === workflowId && to.runNumber > run.runNumber;
+  if (applyLoop.machine.isNewest(run)) return;
+  const forks = new Set<number>();
+  for (let source: RunView | undefined = run; source !== undefined; ) {
+    for (let to = source.forkedTo; isLater(to); ) {
+      const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
+      if (fork === undefined || fork.status === "running" || (await hadEffect(fork, reader))) {
+        const unclear = `run ${to.runNumber} has resumed it`;
+        throw new ForkRefusedError({ workflowId, index: 0, unclear });
+      }
+      forks.add(to.runNumber);
+      to = fork.forkedTo;
+    }
+    const from: ForkOrigin | undefined = (await readSourceHistory(source, reader)).start.forkedFrom;
+    const found: RunView | undefined =
+      from && applyLoop.machine.findRun(workflowId, from.runNumber);
+    source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
+  }
+  for (const { seq: index, signalId: requestId } of (await readSourceHistory(run, reader)).events) {
+    const sent =
+      requestId && applyLoop.machine.requestResult({ type: "Signal", workflowId, requestId });
+    if (sent?.type !== "call" || sent.outcome !== "done" || forks.has(sent.runNumber)) continue;
+    if (sent.runNumber <= run.runNumber) continue;
+    const unclear = `one of its signals was sent again to run ${sent.runNumber}`;
+    throw new ForkRefusedError({ workflowId, index, unclear });
+  }
+}
+
+/** True if an ended fork may have had an effect of its own. */
+async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
+  if (fork.status !== "failed" && fork.status !== "terminated") return true;
+  const { events } = await readSourceHistory(fork, reader);
+  const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
+  return (
+    (fork.startedSteps?.length ?? 0) > 0 ||
+    own.some((event) => isEffect(event) || isInterruption(event))
+  );
+}
+
+/** True for the end of a child that has been forked since, under its own workflow id. */
+export function isRepaired(
+  { childEnd: end, key }: EventSummary,
+  options: RelativesOptions,
+): boolean {
+  const { machine } = options.applyLoop;
+  const newest = end !== null && "workflowId" in end ? machine.findRun(end.workflowId) : undefined;
+  if (end === null || newest === undefined || newest.runNumber === 1) return false;
+  if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
+  const { workflowId, runNumber } = newest;
+  let before = machine.findRun(workflowId, runNumber - 1);
+  while (before?.status === "continuedAsNew")
+    before = machine.findRun(workflowId, before.runNumber - 1);
+  if (before !== undefined) return before.forkedTo?.workflowId === workflowId;
+  const start = options.reader.eventAt(newest, 0)?.command;
+  const { forkedFrom, parent } = start?.type === "RunStart" ? start : {};
+  return forkedFrom?.workflowId === workflowId && parent?.key === key;
+}
