@@ -56,6 +56,12 @@ export interface StepOptions {
   queue?: Queue | readonly Queue[] | undefined;
   /** Among steps that wait for the same capacity, the one with the highest priority starts first. @defaultValue 0 */
   priority?: number | undefined;
+  /**
+   * What a fork does with this step if the failed run called it after its failure: `"repeat"` runs it again, as error handling in `catch`
+   * or `finally` needs; `"keep"` keeps its result. The value that the failed run passed counts, and wins over the option of `fork`.
+   * @defaultValue that of the innermost scope that has one, otherwise that of the fork
+   */
+  afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** Orders attempts, so that an external system can reject the older of two. */
@@ -202,6 +208,8 @@ export interface ScopeOptions {
    * @defaultValue none
    */
   abortSignal?: AbortSignal | undefined;
+  /** The {@link StepOptions.afterFailure} of the steps, children and calls to other runs in the scope. @defaultValue that of the outer scope */
+  afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** Size of a run's history. */

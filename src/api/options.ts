@@ -121,3 +121,13 @@ export function describeValue(value: unknown): string {
       return `a ${typeof value}`;
   }
 }
+
+/** Checks the option `afterFailure` of a fork, a step or a scope, which has no default here. @throws {InvalidArgumentError} */
+export function checkAfterFailure(
+  field: string,
+  value: "keep" | "repeat" | undefined,
+): "keep" | "repeat" | undefined {
+  return value === undefined
+    ? undefined
+    : oneOf<"keep" | "repeat">(field, value, ["keep", "repeat"]);
+}

@@ -12,6 +12,7 @@ import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphConflict, GraphExecution } from "../api/graph.ts";
 import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
 import { nameProblem } from "../model/base/names.ts";
+import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import type { Failure } from "../model/commands/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import type { Logger } from "../util/logger.ts";
@@ -60,6 +61,8 @@ export class Interpreter {
   /** Number of items created so far, by node name. */
   readonly #counts: Map<string, number>;
   readonly #done: Done[] = [];
+  /** Keys of the steps of nodes that have a compensation. */
+  readonly #stepKeys = new WeakMap<Item, string>();
   /** Edge counts for the diagram. */
   readonly #edges: Edges;
   readonly #executed: GraphExecution[] = [];
@@ -176,10 +179,11 @@ export class Interpreter {
       mayCompensate: this.#done.length + this.#runningToUndo > 0,
       hasInherited: renewal?.hasChildren === true && renewal.undoing === undefined,
       compensations: () =>
-        this.#done.map(({ node, nodeName, config, data }) => [
+        this.#done.map(({ node, nodeName, config, data, key = UNDOES_EARLIER }) => [
           nodeName,
           async (step) => void (await node.compensate?.(step, { config, data })),
           { ...node.stepOptions, semantics: "atLeastOnce" },
+          key,
         ]),
       between: (remaining, errors) => {
         if (!this.#ctx.history.continueAsNewSuggested || remaining >= renewsBelow) return;
@@ -367,11 +371,15 @@ export class Interpreter {
     };
     const wait = (scoped: GraphRunContext): Promise<void> => {
       const verdict = scoped.step(nodeName, check, GATE_OPTIONS);
-      this.#support.hold(() => {
-        const node = this.#registered(nodeName);
-        const isHeld = node === undefined || verdictOf(node, this.#state.value, config) === "waits";
-        return isHeld ? null : GATE_OPTIONS;
-      });
+      this.#support.hold(
+        () => {
+          const node = this.#registered(nodeName);
+          const isHeld =
+            node === undefined || verdictOf(node, this.#state.value, config) === "waits";
+          return isHeld ? null : GATE_OPTIONS;
+        },
+        { isGate: true },
+      );
       return verdict;
     };
     return this.#ctx.scope("canStart", wait, { abortSignal });
@@ -429,7 +437,8 @@ export class Interpreter {
     const { id, previous: previousNodeName } = item;
     const { nodeName, config } = item.next;
     const { data } = outcome;
-    if (node?.compensate !== undefined) this.#done.push({ node, nodeName, config, data });
+    if (node?.compensate !== undefined)
+      this.#done.push({ node, nodeName, config, data, key: this.#stepKeys.get(item) });
     const { version } = this.#state;
     this.#state.apply(nodeName, outcome);
     if (this.#state.version !== version) this.#support.checkHeld();
@@ -477,6 +486,7 @@ export class Interpreter {
       known && this.#stepOptionsOf(item.next, known),
       node.compensate !== undefined,
     );
+    if (node.compensate !== undefined) this.#stepKeys.set(item, this.#support.lastKey);
     if (known === undefined) {
       this.#support.hold(() => {
         const late = this.#registered(nodeName);
@@ -683,6 +693,8 @@ interface Done {
   readonly nodeName: string;
   readonly config: unknown;
   readonly data: unknown;
+  /** Key of its step; undefined if an earlier run made it. */
+  readonly key?: string | undefined;
 }
 
 /** Undoes the executions of a run of replay rules 0 or 1, newest first. A compensation that fails is only logged. */

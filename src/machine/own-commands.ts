@@ -259,8 +259,8 @@ function isRepeated(call: SentCall, changes: BatchChanges): boolean {
 
 /** Builds the event that reports the outcome to the sender. */
 function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Sent {
-  const { workflowId, runId, key, call } = command;
-  const sent = { type: "Sent", workflowId, runId, key } as const;
+  const { workflowId, runId, key, call, facts } = command;
+  const sent = { type: "Sent", workflowId, runId, key, ...(facts && { call: facts }) } as const;
   if (result.type === "start") {
     const { outcome, runNumber } = result;
     const existing = outcome === "idConflict" ? result.existing : null;

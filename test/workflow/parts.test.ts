@@ -2,6 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { ActiveRun } from "../../src/machine/effects.ts";
+import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
 import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -366,6 +367,7 @@ describe("a waiting run retains", () => {
     const values: Promise<unknown>[] = [];
     const cell = new VariableCell<number[]>("v", {
       limitBytes: 1000,
+      rules: rulesOf(REPLAY_RULES),
       enter: () => {},
       assign: (work, { cancelled }) => {
         if (work.type === "assign" && work.outcome.type === "value") work.outcome.payload.fill(0);

@@ -53,6 +53,9 @@ const RULE_VERSIONS = {
   guardsAgentTools: 2,
   /** A schedule plans its times in steps from its start (schedule-plan.ts). Older runs are switched to that by a signal. */
   plansSchedule: 2,
+
+  /** Outcomes record where their calls came from, and a failure records its operations, so that a fork need not guess. */
+  recordsCalls: 3,
 } as const;
 
 /** The rules of one version, by name. */

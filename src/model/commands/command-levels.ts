@@ -102,12 +102,13 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 3],
     ]),
   ],
-  // Send: keeps_child, known_at.
+  // Send: keeps_child, known_at, facts.
   [
     30,
     new Map([
       [6, 3],
       [7, 4],
+      [8, 5],
     ]),
   ],
   // Admit: next_in_cycle.

@@ -5,6 +5,7 @@ import { type Attribute, attributeFromWire, attributeToWire } from "../state/att
 import { list, optional } from "../wire/message-codec.ts";
 import { bytes, choice, flag, id, malformed, name, uint32, uint64 } from "../wire/wire.ts";
 import { type RunStart, startFromWire, startToWire } from "./call-commands.ts";
+import { type CallFacts, callFactsFromWire, callFactsToWire } from "./call-facts.ts";
 import type { Failure, Outcome, RunFork, RunRef } from "./command.ts";
 import { FAIL_KINDS } from "./command-choices.ts";
 import {
@@ -30,6 +31,8 @@ export interface Checkpoint extends RunRef {
   readonly tookMs?: number | undefined;
   /** Machine time at which the step was called, if other events came before that attempt started; never 0. */
   readonly calledAtMs?: number | undefined;
+  /** Set for a step or a call to another run, in place of `calledAtMs`, if its run has the rule `recordsCalls`. */
+  readonly call?: CallFacts | undefined;
 }
 
 /** Records the start of a step attempt before it runs. Not a history event. */
@@ -63,6 +66,8 @@ export interface StepAttemptFailed extends RunRef {
   readonly lastHeartbeat?: Uint8Array | undefined;
   /** How long the attempt took, in ms; never 0. */
   readonly tookMs?: number | undefined;
+  /** As in Checkpoint. */
+  readonly call?: CallFacts | undefined;
 }
 
 /** A heartbeat of a step attempt. Not a history event. */
@@ -123,6 +128,8 @@ export interface RunFail extends RunRef, SeenHistory {
   readonly kind?: "failed" | "cancelled" | undefined;
   /** Messages that no handler got. Their signal ids are free again. Needs level 4. */
   readonly unhandled?: readonly SeqRange[] | undefined;
+  /** Keys of the operations whose errors are the failure or its causes. Needs the rule `recordsCalls`. */
+  readonly failedBy?: readonly string[] | undefined;
 }
 
 /** Ends a run immediately. Issued by the engine; also the last event of a run that was replaced by a new one. */
@@ -196,10 +203,20 @@ type RunCommand =
 export const RUN_FORMS: FormsOf<RunCommand> = {
   Checkpoint: commandForm(2, "checkpoint", {
     message: raftwork.Checkpoint,
-    toWire: ({ workflowId, runId, key, outcome, tookMs = 0, calledAtMs = 0 }: Checkpoint) =>
-      outcome.type === "value"
-        ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs }
-        : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs },
+    toWire: ({
+      workflowId,
+      runId,
+      key,
+      outcome,
+      tookMs = 0,
+      calledAtMs = 0,
+      call: facts,
+    }: Checkpoint) => {
+      const call = facts === undefined ? null : callFactsToWire(facts);
+      return outcome.type === "value"
+        ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs, call }
+        : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs, call };
+    },
     fromWire: checkpointFromWire,
   }),
   StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
@@ -224,6 +241,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
     failure: { fromWire: someFailure, toWire: failureToWire },
     retryDelayMs: uint64,
     lastHeartbeat: optional(bytes),
+    call: optional({ fromWire: callFactsFromWire, toWire: callFactsToWire }),
   }),
   StepHeartbeat: tableForm(5, "StepHeartbeat", {
     ...REF_FIELDS,
@@ -256,8 +274,16 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   }),
   RunFail: commandForm(21, "runFail", {
     message: raftwork.RunFail,
-    toWire: ({ failure, kind = "failed", allSeen, unhandled = [], ...rest }: RunFail) => ({
+    toWire: ({
+      failure,
+      kind = "failed",
+      allSeen,
+      unhandled = [],
+      failedBy = [],
+      ...rest
+    }: RunFail) => ({
       ...rest,
+      failedBy: [...failedBy],
       unhandled: [...unhandled],
       failure: failureToWire(failure),
       kind: FAIL_KINDS.indexOf(kind) || null,
@@ -300,10 +326,24 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
+  if (wire.call && !wire.calledAtMs) {
+    const call = callFactsFromWire(wire.call);
+    if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome, call };
+    return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, call };
+  }
   if (wire.calledAtMs) {
     const calledAtMs = uint64(wire.calledAtMs, "Checkpoint.calledAtMs");
     const took = tookMs === 0 ? null : { tookMs };
-    return { type: "Checkpoint", workflowId, runId, key, outcome, ...took, calledAtMs };
+    return {
+      type: "Checkpoint",
+      workflowId,
+      runId,
+      key,
+      outcome,
+      ...took,
+      calledAtMs,
+      ...(wire.call && { call: callFactsFromWire(wire.call) }),
+    };
   }
   if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome };
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
@@ -355,6 +395,9 @@ function runFailFromWire(wire: raftwork.RunFail.$Properties): RunFail {
     ...(kind === "failed" ? null : { kind }),
     ...(flag(wire.allSeen, "RunFail.allSeen") ? { allSeen: true } : null),
     ...(wire.unhandled?.length ? { unhandled: rangesFromWire(wire.unhandled) } : null),
+    ...(wire.failedBy?.length
+      ? { failedBy: wire.failedBy.map((key) => keyFromWire(key, "RunFail.failedBy")) }
+      : null),
   };
 }
 

@@ -24,6 +24,7 @@ import {
   uint64,
 } from "../wire/wire.ts";
 import { CALL_FORMS, parentFromWire, startFromWire, startToWire } from "./call-commands.ts";
+import { type CallFacts, callFactsFromWire, callFactsToWire } from "./call-facts.ts";
 import type {
   Cancel,
   ParentRef,
@@ -67,6 +68,8 @@ export interface Send extends RunRef {
   readonly child: ChildPolicy | null;
   /** A machine time at which the called run existed. A run that has got its number since is not found. Needs LEVELS.knownAt. */
   readonly knownAt?: number | undefined;
+  /** Apply copies it to the Sent. Needs the rule `recordsCalls`. */
+  readonly facts?: CallFacts | undefined;
 }
 
 /** The outcome of a Send. Never proposed: apply writes it into the sender's history. */
@@ -82,6 +85,8 @@ export interface Sent extends RunRef {
   readonly existing: { readonly workflowName: string; readonly workflowVersion: number } | null;
   /** Size of the history, if it was too full for the call. @defaultValue it was not */
   readonly full?: HistorySize | undefined;
+  /** As in Checkpoint. */
+  readonly call?: CallFacts | undefined;
 }
 
 /** A child has ended. Never proposed: apply writes it into the history of the parent. */
@@ -127,8 +132,9 @@ const ON_CANCEL: readonly ChildPolicy["onCancel"][] = ["wait", "try", "abandon"]
 export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver> = {
   Sent: commandForm(13, "sent", {
     message: raftwork.Sent,
-    toWire: ({ outcome, status, existing, full, ...rest }: Sent) => ({
+    toWire: ({ outcome, status, existing, full, call, ...rest }: Sent) => ({
       ...rest,
+      call: call === undefined ? null : callFactsToWire(call),
       ...existing,
       ...full,
       outcome: REQUEST_OUTCOMES.indexOf(outcome),
@@ -175,8 +181,9 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
   }),
   Send: commandForm(30, "send", {
     message: raftwork.Send,
-    toWire: ({ child, call, knownAt = 0, ...rest }: Send) => ({
+    toWire: ({ child, call, knownAt = 0, facts, ...rest }: Send) => ({
       ...rest,
+      facts: facts === undefined ? null : callFactsToWire(facts),
       call: encodeCall(call),
       knownAt: knownAt || null,
       child: child === null ? null : { ...childPolicyToWire(child), keepOnContinueAsNew: null },
@@ -189,6 +196,7 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
       call: decodeSentCall(bytes(wire.call, "Send.call")),
       child: wire.child ? childPolicyFromWire(wire.child, wire.keepsChild) : null,
       ...(wire.knownAt ? { knownAt: uint64(wire.knownAt, "Send.knownAt") } : null),
+      ...(wire.facts ? { facts: callFactsFromWire(wire.facts) } : null),
     }),
   }),
 };
@@ -254,6 +262,7 @@ function sentFromWire(wire: raftwork.Sent.$Properties): Sent {
     status: choice(RUN_STATUSES, wire.status, "Sent.status"),
     existing: workflowName === "" ? null : { workflowName, workflowVersion },
     ...(historyLength === 0 ? null : { full: { historyLength, historyBytes } }),
+    ...(wire.call ? { call: callFactsFromWire(wire.call) } : null),
   };
 }
 

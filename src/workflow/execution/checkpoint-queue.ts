@@ -229,7 +229,7 @@ export class Delivery {
     }
     if (!this.#inspector.fits(pending, event)) return;
     this.#executor.consume(event, pending.work.type === "markerRecord");
-    this.#settle(pending, command);
+    this.#settle(pending, command, event.seq);
   }
 
   /** Delivers an outcome that a fork has consumed and held until its operation was pending. */
@@ -237,15 +237,18 @@ export class Delivery {
     const command = event.command as KeyedCommand;
     const pending = this.#executor.operations.get(command.key);
     if (pending !== undefined && this.#inspector.fits(pending, event))
-      this.#settle(pending, command);
+      this.#settle(pending, command, event.seq);
   }
 
-  #settle(pending: Operation, command: KeyedCommand): void {
+  #settle(pending: Operation, command: KeyedCommand, seq: number): void {
     if (command.type === "StepAttemptFailed") {
       pending.attemptFailed(command);
       return;
     }
     this.#executor.operations.take(command.key);
+    const { work } = pending;
+    const isPassed = work.type === "step" ? work.isGate !== true : work.type === "send";
+    this.#executor.follows = isPassed ? seq : pending.follows;
     if (command.type === "TimerFired") {
       pending.settleTimer();
       return;
@@ -259,6 +262,8 @@ export class Delivery {
     try {
       if (isAnswer) pending.answer(command);
       else pending.settle(command.outcome);
+      if (pending.scope.item !== null && pending.isRejected)
+        pending.scope.failed(this.#executor.consumedThrough);
     } catch (error) {
       this.#block(error);
     }
@@ -296,6 +301,7 @@ export class Delivery {
     this.#executor.consume(event);
     const place = { seq, behind: this.#lastSent, bytes: event.historyBytes - historyBytes };
     this.#lastSent = seq;
+    this.#executor.follows = seq;
     if (command.type === "Cancel") {
       if (!continuation.deferredCancel(place)) this.#cancel(command.reason);
     } else if (!continuation.defer(command, place)) deliverMessage(this.#executor, command, place);

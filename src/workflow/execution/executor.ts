@@ -104,6 +104,8 @@ export class RunExecutor implements TurnTaker {
   /** Steps and calls to other runs that were created before that Cancel was consumed; null if there are none. */
   #beforeCancel: Operation[] | null = null;
   watchId = 0;
+  /** `CallFacts.follows` of the calls that this turn makes. */
+  follows = 0;
   #blockedBy: Error | null = null;
   /** `isLive` when the executor was dropped. Its steps may still run, and log. */
   #wasLive: boolean | null = null;
@@ -114,6 +116,7 @@ export class RunExecutor implements TurnTaker {
     this.runId = runId;
     this.settings = owner.settings;
     this.steps = steps;
+    this.operations.root.afterFailure = steps.afterFailure;
     this.call = new FunctionExecution(this, { fn, root: this.operations.root });
     this.signals = new Signals(this.call);
     this.#owner = owner;
@@ -309,6 +312,8 @@ export class RunExecutor implements TurnTaker {
     if (evaluated !== null) {
       this.#evaluated = null;
       this.operations.release(evaluated.operation);
+      // An operation without a key continues the turn before it.
+      if (evaluated.operation.key !== "") this.follows = evaluated.operation.follows;
       settleEvaluated(evaluated);
       return;
     }
@@ -481,7 +486,12 @@ export class RunExecutor implements TurnTaker {
   create(options: OperationOptions): Operation {
     const { interceptStep, wrapStep } = this.settings;
     const chosen = (interceptStep ?? wrapStep) === undefined ? options : intercepted(options, this);
-    const operation = new Operation(this.fork?.creating(chosen) ?? chosen, this.consumedThrough);
+    const operation = new Operation(
+      this.fork?.creating(chosen) ?? chosen,
+      this.consumedThrough,
+      this.follows,
+      this.call.rules.recordsCalls,
+    );
     if (this.#halted) return operation;
     if (this.call.isCleaningUp && !this.cleanUp.admits(operation)) return operation;
     // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.

@@ -352,7 +352,15 @@ export class FunctionExecution {
     const { run, runId, consumedThrough, settings, continuation } = this.#executor;
     const isCancelled = continuation.consumedCancel !== null;
     const limitBytes = settings.payloadBytesMax;
-    return { workflowId: run.workflowId, runId, consumedThrough, limitBytes, isCancelled };
+    const { recordsCalls } = this.#rules;
+    return {
+      workflowId: run.workflowId,
+      runId,
+      consumedThrough,
+      limitBytes,
+      isCancelled,
+      recordsCalls,
+    };
   }
 }
 

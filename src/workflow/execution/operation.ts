@@ -17,6 +17,7 @@ import {
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView, TargetRun } from "../../machine/run-view.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
+import type { AfterFailure, CallFacts } from "../../model/commands/call-facts.ts";
 import type {
   AttributesSet,
   ChildEnded,
@@ -33,6 +34,7 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
+import { cameFrom } from "./error-sources.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
 import type { Registry } from "./registry.ts";
 import type { Scope } from "./scope.ts";
@@ -54,6 +56,10 @@ export interface StepWork {
   readonly inSaga?: "undoable" | "plain" | undefined;
   /** Its function applies the interceptors itself, so that they see what the node returns. */
   readonly isGraphNode?: true | undefined;
+  /** See `CallFacts`. */
+  readonly undoes?: string | undefined;
+  readonly isGate?: true | undefined;
+  readonly afterFailure?: AfterFailure | undefined;
 }
 
 /** Placement, timeouts and retry policy, shared by the steps that have the same options. Durations are in ms, null for none. */
@@ -208,6 +214,10 @@ export class Operation {
   readonly calledAt: number;
   /** Seq of the event that was consumed last when it was called, or of the Admit of the queued fork in which it was pending. */
   calledAfterSeq: number;
+  /** `after`, `follows` and `seenThrough` of its `CallFacts`. */
+  readonly turnSeq: number;
+  readonly follows: number;
+  readonly #seenThrough: number | null;
   readonly isInner: boolean;
   /** The promise that the function awaits. */
   readonly promise: Promise<unknown>;
@@ -225,13 +235,16 @@ export class Operation {
   /** Null until an attempt fails or the run resumes. */
   #count: (StepCount & { readonly newestFailed: number }) | null = null;
 
-  constructor(options: OperationOptions, calledAfterSeq: number) {
+  constructor(options: OperationOptions, calledAfterSeq: number, follows = 0, isRecorded = false) {
     this.key = options.key;
     this.name = options.name;
     this.scope = options.scope;
     this.work = options.work;
     this.calledAt = options.calledAt;
     this.calledAfterSeq = calledAfterSeq;
+    this.turnSeq = calledAfterSeq;
+    this.follows = follows;
+    this.#seenThrough = isRecorded ? (options.scope.item?.seenThrough ?? calledAfterSeq) : null;
     this.isInner = options.isInner ?? false;
     this.#hooks = options.hooks;
     this.promise = new Promise(takeResolvers);
@@ -239,6 +252,23 @@ export class Operation {
     this.#reject = newReject;
     newResolve = unset;
     newReject = unset;
+  }
+
+  /** What the outcome of a step or a call to another run records; undefined without the rule `recordsCalls`. */
+  get facts(): CallFacts | undefined {
+    const seenThrough = this.#seenThrough;
+    if (seenThrough === null) return undefined;
+    const { work, turnSeq: after, follows } = this;
+    const step = work.type === "step" ? work : undefined;
+    const afterFailure = step?.afterFailure ?? this.scope.afterFailure;
+    return {
+      after,
+      follows,
+      seenThrough,
+      undoes: step?.undoes,
+      isGate: step?.isGate,
+      afterFailure,
+    };
   }
 
   /** Starting point for counting attempts and time. */
@@ -270,6 +300,10 @@ export class Operation {
     return this.#state !== "pending";
   }
 
+  get isRejected(): boolean {
+    return this.#state === "rejected";
+  }
+
   /** True for a step or a call to another run that has succeeded. */
   get hasEffect(): boolean {
     return this.#state === "resolved" && WORK_KINDS[this.work.type].hasEffect;
@@ -288,7 +322,7 @@ export class Operation {
     if (outcome.type === "failure") {
       this.#hooks?.failed?.();
       const cancelledBy = this.stoppedBy === null ? null : this.scope.cancelledBy;
-      this.reject(cancelledBy ?? errorOf(outcome.failure));
+      this.reject(cancelledBy ?? cameFrom(errorOf(outcome.failure), this.key));
       return;
     }
     const { payload } = outcome;
@@ -316,7 +350,7 @@ export class Operation {
         isInstance(error, TypeNotRegisteredError) ||
         isInstance(error, UnknownCommandError);
       if (isUnreadable) throw error;
-      this.reject(error);
+      this.reject(error === this.scope.cancelledBy ? error : cameFrom(error, this.key));
     }
   }
 

@@ -30,6 +30,7 @@ import { InvariantError } from "../../util/assert.ts";
 import { notedForAgents } from "./context/agent-support.ts";
 import { checkBoolean } from "./context/scope-operations.ts";
 import { deliverMessage } from "./context/waits.ts";
+import { sourcesOf } from "./error-sources.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
 import { hasListener, suppressUnhandled } from "./promise-listeners.ts";
@@ -63,6 +64,8 @@ export interface EndingOptions extends RunRef {
   readonly limitBytes: number;
   /** The cancellation of the run has been consumed. */
   readonly isCancelled: boolean;
+  /** The replay rule. @defaultValue false */
+  readonly recordsCalls?: boolean;
 }
 
 /**
@@ -84,7 +87,17 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
 function failedEnding(error: unknown, options: EndingOptions): RunFail {
   const { workflowId, runId, consumedThrough, isCancelled } = options;
   const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
-  return { type: "RunFail", workflowId, runId, failure: failureOf(error), consumedThrough, kind };
+  const failedBy = options.recordsCalls === true ? sourcesOf(error) : [];
+  const named = failedBy.length > 0 ? { failedBy } : null;
+  return {
+    type: "RunFail",
+    workflowId,
+    runId,
+    failure: failureOf(error),
+    consumedThrough,
+    kind,
+    ...named,
+  };
 }
 
 /** Returns a copy of an ending that has seen another part of the history. */

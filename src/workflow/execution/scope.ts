@@ -9,6 +9,7 @@
 
 import { hash } from "node:crypto";
 import { escapeName } from "../../model/base/operation-key.ts";
+import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import { invariant } from "../../util/assert.ts";
 import type { SagaCleanUp } from "./clean-up.ts";
 import { guardedController, type ListenerFailed } from "./guarded-abort.ts";
@@ -19,6 +20,17 @@ interface NewScopeOptions {
   readonly isShielded: boolean;
   /** It has a timeout. @defaultValue false */
   readonly isTimed?: boolean;
+  /** Makes it an item, which has seen the failures through this seq. @defaultValue it is none */
+  readonly seenThrough?: number;
+  /** @defaultValue that of its parent */
+  readonly afterFailure?: AfterFailure | undefined;
+}
+
+/** An item of a map or the call of a handler. Its code catches no errors of the others. */
+interface Item {
+  /** Seq of the last failure that its code can have reacted to. */
+  seenThrough: number;
+  readonly outer: Item | null;
 }
 
 /** A range of scope instance numbers that are counted now and opened one by one. */
@@ -59,6 +71,10 @@ export class Scope {
   saga: SagaCleanUp | null;
   /** True if a saga's step succeeded after this scope was cancelled. The scope then throws the cancellation, even if its function returns. */
   hasLateResult = false;
+  /** The innermost item that this scope is in. Null in clean-up, which any failure may have caused. */
+  readonly item: Item | null;
+  /** The default of its calls. */
+  afterFailure: AfterFailure | undefined;
   readonly #parent: Scope | null;
   readonly #segment: string;
   readonly #isShielded: boolean;
@@ -91,6 +107,10 @@ export class Scope {
       (parent?.cancelledBy !== null || (parent.saga?.refusalIn(parent) ?? null) !== null);
     this.#isTimed = options?.isTimed ?? false;
     this.saga = parent?.saga ?? null;
+    const outer = this.#isCleanUp ? null : (parent?.item ?? null);
+    const seenThrough = options?.seenThrough;
+    this.item = seenThrough === undefined ? outer : { seenThrough, outer };
+    this.afterFailure = options?.afterFailure ?? parent?.afterFailure;
     this.path = parent === null ? "" : `${parent.path}${this.#segment}/`;
     if (parent !== null && !this.#isShielded) this.#cancelledBy = parent.cancelledBy;
     if (this.#cancelledBy !== null) this.#countsBeforeCancel = new Map();
@@ -123,6 +143,11 @@ export class Scope {
     if (isInner && this.#parent !== null && this.#parent.cancelledBy !== null) {
       this.#parent.succeededLate();
     } else this.hasLateResult = true;
+  }
+
+  /** Called when an operation in this scope fails at this seq. */
+  failed(seq: number): void {
+    for (let { item } = this; item !== null; item = item.outer) item.seenThrough = seq;
   }
 
   /** Returns a signal that is aborted when the scope is cancelled. `failed` receives the errors of its listeners. */
@@ -187,11 +212,11 @@ export class Scope {
   }
 
   /** Opens the next reserved instance. */
-  openReserved(reserved: ReservedNumbers, name: string): Scope {
+  openReserved(reserved: ReservedNumbers, name: string, seenThrough = 0): Scope {
     const number = reserved.next;
     reserved.next += 1;
     if (reserved.next === reserved.end) this.#reserved?.delete(reserved);
-    return this.open({ segment: scopeSegment(name, number), isShielded: false });
+    return this.open({ segment: scopeSegment(name, number), isShielded: false, seenThrough });
   }
 
   /** Opens the scope of a handler: the instances of `base` up to `number` count as opened. */
@@ -199,7 +224,7 @@ export class Scope {
     if (this.#isRemembered) this.#invalidateShape();
     const counted = `${base}/`;
     this.#counts.set(counted, Math.max(this.#counts.get(counted) ?? 0, number + 1));
-    return this.open({ segment: `${base}#${number}`, isShielded: false });
+    return this.open({ segment: `${base}#${number}`, isShielded: false, seenThrough: 0 });
   }
 
   /** Returns the key for the result of the update with this number, and counts it as created. */

@@ -1,6 +1,6 @@
 /** Validates step options and merges them with the defaults of their definition. Also validates the node labels that `runOn` can name. */
 import type { StepFn, StepOptions } from "../../api/context.ts";
-import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
+import { checkAfterFailure, describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import { checkStepQueues } from "../../api/queue.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
@@ -20,6 +20,7 @@ const KEYS = {
     "runOn",
     "queue",
     "priority",
+    "afterFailure",
   ],
 };
 
@@ -39,6 +40,8 @@ export function constantOptions(options: StepOptions): StepOptions {
 
 /** Builds the work of steps, with the defaults of one definition. */
 export class StepOptionsReader {
+  /** The definition's default, which the option of a scope overrides. */
+  readonly afterFailure: StepOptions["afterFailure"];
   readonly #defaults: StepOptions | undefined;
   /** Cached settings for steps without options, which is most of them. */
   #defaultSettings: StepSettings | null = null;
@@ -46,6 +49,7 @@ export class StepOptionsReader {
 
   constructor(defaults: StepOptions | undefined) {
     this.#defaults = defaults;
+    this.afterFailure = defaults?.afterFailure;
   }
 
   /** Fills in missing options from the definition's defaults. Nothing is validated. */
@@ -67,14 +71,15 @@ export class StepOptionsReader {
       return { type: "step", fn, settings: this.#defaultSettings };
     }
     const known = this.#constantSettings.get(options);
-    if (known !== undefined) return { type: "step", fn, settings: known };
+    if (known !== undefined)
+      return { type: "step", fn, settings: known, afterFailure: options.afterFailure };
     const field = `${call}: options`;
     const checked = optionsObject(field, options, KEYS);
     const semantics = checked.semantics ?? this.#defaults?.semantics;
     refuseRetry({ semantics, retry: checked.retry }, field);
     const settings = parseSettings(withDefaults(checked, this.#defaults), field);
     if (constants.has(options)) this.#constantSettings.set(options, settings);
-    return { type: "step", fn, settings };
+    return { type: "step", fn, settings, afterFailure: checked.afterFailure };
   }
 }
 
@@ -103,6 +108,7 @@ function parseSettings(options: StepOptions, field: string): StepSettings {
   const { retry, timeout, totalTimeout, heartbeatTimeout, cancellation } = options;
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
+  checkAfterFailure(`${field}.afterFailure`, options.afterFailure);
   return {
     policy: isAtMostOnce ? ONCE : policyOf(retry, field),
     timeoutMs: timeLeftOf(timeout, `${field}.timeout`),

@@ -405,7 +405,11 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const hasStarted = (slot.run.pending(key)?.progress?.startedAttempt ?? 0) > 0;
     if (isCutOff && hasStarted && slot.executor?.call.rules.recordsStartedSteps === true) {
       const outcome = interruption(operation, 1);
-      this.#own.propose(slot, { type: "Checkpoint", ...refOf(slot), key, outcome }, NO_OWNER);
+      this.#own.propose(
+        slot,
+        { type: "Checkpoint", ...refOf(slot), key, outcome, call: operation.facts },
+        NO_OWNER,
+      );
     } else if (hasRows) this.#own.cancelTimer(slot, key);
   }
 

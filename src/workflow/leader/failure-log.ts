@@ -4,7 +4,6 @@
  */
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
-import { compensatedSaga } from "../../model/base/operation-key.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, matchesError } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -77,9 +76,9 @@ export class FailureLog {
     const error = errorOf(thrown ?? failure);
     const what = "a step failed and will not be retried";
     this.#log(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
-    const { key, scope } = task.operation;
+    const { work, scope } = task.operation;
     // Never suppressed: the function may catch the saga's error, or lose it in a race.
-    if (compensatedSaga(key) !== undefined)
+    if (work.type === "step" && work.undoes !== undefined)
       this.#logger.error(namesOf(task), "a compensation failed; its saga is not undone");
     else if (scope.saga !== null && isTimeout(error)) this.outcomeUnknown(task);
   }

@@ -240,6 +240,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
         ...refOf(this.slot),
         key,
         outcome: { type: "failure", failure },
+        call: this.operation.facts,
       });
       return;
     }
@@ -278,7 +279,16 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     const { child } = this.#work;
     const call = built.type === "RunStart" && !this.isOver ? this.#traced(built) : built;
     const knownAt = this.owner.knownLevel >= LEVELS.knownAt ? this.#work.knownAt?.() : undefined;
-    return { type: "Send", ...refOf(this.slot), key: this.operation.key, call, child, knownAt };
+    const { key, facts } = this.operation;
+    return {
+      type: "Send",
+      ...refOf(this.slot),
+      key,
+      call,
+      child,
+      knownAt,
+      facts,
+    };
   }
 
   /** Puts a start into the trace of this run. A leader without an SDK passes the context on, because workers may have one. */

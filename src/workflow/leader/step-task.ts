@@ -476,7 +476,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const report = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
     this.#owner.failures.attemptFailed(this, report);
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
-    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
+    const call = this.operation.facts;
+    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat, call };
     const ref = { ...refOf(this.slot), key: this.operation.key };
     const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#owner) };
     this.#owner.propose({ type: "StepAttemptFailed", ...command }, this, this);
@@ -592,13 +593,14 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { run, runId } = this.slot;
     const { key } = this.operation;
     const tookMs = reportedDuration(this.#tookMs, this.#owner);
+    const call = this.operation.facts;
     // A fork must know that the step ran beside those events, not after them.
     const isLate = this.#hasStartedLate && this.#owner.knownLevel >= LEVELS.calledAt;
     const calledAtMs = isLate ? this.operation.calledAt : undefined;
     // No spread, because this runs for every step.
     const { workflowId } = run;
     this.#owner.propose(
-      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs },
+      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs, call },
       this,
       this,
     );

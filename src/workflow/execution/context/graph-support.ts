@@ -44,7 +44,7 @@ export interface GraphUndo extends Omit<UndoHooks, "left"> {
   /** True if an earlier run may have passed children on. */
   readonly hasInherited: boolean;
   /** Returns the compensations, oldest first. Called once no node is running. */
-  compensations(): Iterable<[name: string, fn: StepFn<void>, options: StepOptions]>;
+  compensations(): Iterable<[name: string, fn: StepFn<void>, options: StepOptions, undoes: string]>;
 }
 
 /** Interval at which the leader checks whether inherited children have ended, in ms. Their ends are not events. */
@@ -111,6 +111,11 @@ export class GraphSupport {
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
   }
 
+  /** Key of the operation that was created last. */
+  get lastKey(): string {
+    return this.#executor.operations.lastKey ?? "";
+  }
+
   /** Applies the application's interceptors to the function of a node. */
   wrap(fn: StepFn<unknown>): StepFn<unknown> {
     return this.#executor.settings.wrapStep?.(fn) ?? fn;
@@ -142,8 +147,7 @@ export class GraphSupport {
     }
     const left = async (): Promise<void> => {
       if (graph.hasInherited) await this.#cancelInherited();
-      for (const [name, fn, options] of graph.compensations())
-        saga.add(this.#calls, name, [fn, options]);
+      for (const [name, ...step] of graph.compensations()) saga.add(this.#calls, name, step);
     };
     this.checkHeld();
     try {
@@ -198,18 +202,19 @@ export class GraphSupport {
    * Keeps this node from starting the step that was created last, until `optionsOf` returns its options. The step has no task meanwhile,
    * so it takes no capacity. Only the leader and a worker that is offered the step call `optionsOf`.
    */
-  hold(optionsOf: () => StepOptions | null): void {
+  hold(optionsOf: () => StepOptions | null, role?: { readonly isGate: true }): void {
     const { operations, steps } = this.#executor;
     const operation = operations.get(operations.lastKey ?? "");
     if (operation?.work.type !== "step") return;
     const { fn } = operation.work;
+    operation.work = { ...operation.work, ...role };
     this.#held.add(operation);
     operation.isHeld = () => {
       // A stopped step does not run, and its task records that.
       if (operation.stoppedBy !== null) return false;
       const options = optionsOf();
       if (options === null) return true;
-      operation.work = steps.work("ctx.step", fn, options);
+      operation.work = { ...steps.work("ctx.step", fn, options), ...role };
       operation.isHeld = null;
       return false;
     };

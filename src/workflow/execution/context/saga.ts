@@ -9,6 +9,7 @@ import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { SagaStepOptions } from "../../../api/saga.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
+import { UNDOES_UNNAMED } from "../../../model/commands/call-facts.ts";
 import { isInstance } from "../../../model/failure.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { StepWork } from "../operation.ts";
@@ -69,13 +70,13 @@ export class SagaRun {
     if (failedWith !== null) return suppressUnhandled(Promise.reject(failedWith));
     const inSaga = compensate === undefined ? "plain" : "undoable";
     const work: StepWork = this.#earlier === null ? { ...plain, inSaga } : plain;
-    const { promise } = calls.create(countedAs("step", name), { name, work });
+    const { promise, key: undoes } = calls.create(countedAs("step", name), { name, work });
     const step = (promise as Promise<T>).then((result) => {
       if (this.#earlier === null && calls.scope.cancelledBy !== null) calls.scope.succeededLate();
       if (compensate === undefined) return result;
       const undo: StepFn<void> = (context) => compensate(result, context);
       const undoOptions = { ...stepOptions, semantics: "atLeastOnce" } as const;
-      this.#record({ name, work: steps.work("saga.step", undo, undoOptions) });
+      this.#record({ name, work: { ...steps.work("saga.step", undo, undoOptions), undoes } });
       return result;
     });
     this.#earlier?.trackStep(promise);
@@ -83,10 +84,14 @@ export class SagaRun {
   }
 
   /** `saga.addCompensation`. */
-  add(calls: ScopeOperations, name: string, args: [StepFn<void>, StepOptions | undefined]): void {
-    const [fn, options] = args;
+  add(
+    calls: ScopeOperations,
+    name: string,
+    args: [fn: StepFn<void>, options: StepOptions | undefined, undoes?: string],
+  ): void {
+    const [fn, options, undoes = UNDOES_UNNAMED] = args;
     const work = calls.executor.steps.work("saga.addCompensation", fn, options);
-    this.#record({ name, work });
+    this.#record({ name, work: { ...work, undoes } });
   }
 
   /** Runs a saga inside this one. */

@@ -1,6 +1,6 @@
 /** `ctx.scope` and `ctx.map`: named parts of a run whose operations have their own keys and are cancelled together. */
 import type { ScopeOptions } from "../../../api/context.ts";
-import { describeValue, optionsObject } from "../../../api/options.ts";
+import { checkAfterFailure, describeValue, optionsObject } from "../../../api/options.ts";
 import { checkedSignal } from "../../../api/start-request.ts";
 import {
   CancelledError,
@@ -8,8 +8,10 @@ import {
   SagaFailedError,
   ScopeTimeoutError,
 } from "../../../errors/index.ts";
+import type { AfterFailure } from "../../../model/commands/call-facts.ts";
 import { isInstance } from "../../../model/failure.ts";
 import { parseTimeLeft } from "../../../util/duration.ts";
+import { cameFrom } from "../error-sources.ts";
 import type { RunExecutor } from "../executor.ts";
 import { NEVER, type Operation } from "../operation.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
@@ -22,6 +24,8 @@ export interface ScopeBounds {
   readonly timeoutMs: number | null;
   /** Cancels the scope when it is aborted. @defaultValue none */
   readonly abortSignal?: AbortSignal | undefined;
+  /** @defaultValue that of the scope around it */
+  readonly afterFailure?: AfterFailure | undefined;
 }
 
 /** One `ctx.scope`. */
@@ -44,12 +48,13 @@ export interface MapCall<Item, T> {
 /** Parses the options of `ctx.scope`. @throws {InvalidArgumentError} */
 export function scopeBounds(options: ScopeOptions | undefined): ScopeBounds {
   const field = "ctx.scope: options";
-  const known = ["timeout", "shield", "abortSignal"];
-  const { timeout, shield, abortSignal } = optionsObject(field, options, { known });
+  const known = ["timeout", "shield", "abortSignal", "afterFailure"];
+  const { timeout, shield, abortSignal, afterFailure } = optionsObject(field, options, { known });
   return {
     isShielded: checkBoolean(shield, `${field}.shield`),
     timeoutMs: timeout === undefined ? null : parseTimeLeft(timeout, `${field}.timeout`),
     abortSignal: checkedSignal(`${field}.abortSignal`, abortSignal),
+    afterFailure: checkAfterFailure(`${field}.afterFailure`, afterFailure),
   };
 }
 
@@ -84,12 +89,17 @@ export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise
 }
 
 async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCall<T>): Promise<T> {
-  const { name, isShielded, timeoutMs, abortSignal } = call;
+  const { name, isShielded, timeoutMs, abortSignal, afterFailure } = call;
   const number = parent.count(countedAs("scope", name));
   if (parent.cancelledBy !== null && !isShielded) throw parent.cancelledBy;
   if (abortSignal?.aborted === true) throw abortedBy(name, abortSignal);
   const isTimed = timeoutMs !== null;
-  const scope = parent.open({ segment: scopeSegment(name, number), isShielded, isTimed });
+  const scope = parent.open({
+    segment: scopeSegment(name, number),
+    isShielded,
+    isTimed,
+    afterFailure,
+  });
   const deadline =
     timeoutMs === null ? null : scopeTimer(executor, scope, { parent, name, number, timeoutMs });
   const aborted = (): void => {
@@ -106,9 +116,10 @@ async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCal
     return result;
   } catch (error) {
     const timedOut = deadline?.cancelledBy();
-    if (timedOut === undefined || error !== timedOut) throw error;
+    if (deadline === null || timedOut === undefined || error !== timedOut) throw error;
     const cause = executor.call.rules.timeoutHasNoCause ? null : { cause: error };
-    throw new ScopeTimeoutError({ scopeName: name, timeoutMs: timeoutMs ?? 0, ...cause });
+    const timeout = new ScopeTimeoutError({ scopeName: name, timeoutMs: timeoutMs ?? 0, ...cause });
+    throw cameFrom(timeout, deadline.operation.key);
   } finally {
     abortSignal?.removeEventListener("abort", aborted);
     if (isShield) executor.cleanUp.shields.delete(scope);
@@ -146,6 +157,7 @@ function scopeTimer(
     const error = new CancelledError({ what: `Scope ${JSON.stringify(name)}`, reason });
     // If the run's cancellation had reached the scope first, the timer would not have fired.
     cancelledBy = error;
+    scope.failed(executor.consumedThrough);
     executor.operations.cancel(scope, error);
   };
   const operation = executor.create({
@@ -168,13 +180,17 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
   const reserved = parent.reserve(countedAs("scope", name), items.length);
   if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
   if (items.length === 0) return Promise.resolve([]);
+  const { follows } = executor;
+  const seenThrough = parent.item?.seenThrough ?? executor.consumedThrough;
   return new Promise((resolve, reject) => {
     const results: T[] = [];
     let started = 0;
     let done = 0;
     let hasFailed = false;
     const runItem = async (index: number, item: Item): Promise<void> => {
-      const scope = parent.openReserved(reserved, name);
+      const scope = parent.openReserved(reserved, name, seenThrough);
+      // An item follows the call of the map, whichever other item has made room for it.
+      executor.follows = follows;
       try {
         results[index] = await call.run(scope, item, index);
         done += 1;

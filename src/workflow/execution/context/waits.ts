@@ -139,6 +139,7 @@ function settleWait(
   try {
     const value = decodePayload(payload, `signal ${name}`);
     executor.operations.release(wait);
+    executor.follows = wait.follows;
     wait.resolve(value);
   } catch (error) {
     // Another version of the code may be able to decode it.

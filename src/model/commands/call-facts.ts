@@ -1,0 +1,59 @@
+/** What a history records about the call behind an outcome, and what a fork knows about the calls of its source. Both need rules 3. */
+import type { raftwork } from "../../gen/raftwork.js";
+import { choice, flag, text, uint32 } from "../wire/wire.ts";
+
+/** Whether a fork keeps the result of a call that was made after the failure, or makes the call again. */
+export type AfterFailure = "keep" | "repeat";
+
+/** `undoes` of a compensation from `addCompensation`, which does not say what it undoes. */
+export const UNDOES_UNNAMED = "+";
+/** `undoes` of a graph's compensation for a node of an earlier run. */
+export const UNDOES_EARLIER = "^";
+
+/** The call of a step or of another run. Positions are seqs in the history of the run that made the call. */
+export interface CallFacts {
+  /** The last event that the function had consumed. */
+  readonly after: number;
+  /** The step, call or message that its branch had last passed; 0 for the start. Timers, waits and assignments are looked through. */
+  readonly follows: number;
+  /** No later failure can have led to the call. Less than `after` in an item of a map or a handler, which catches only its own. */
+  readonly seenThrough: number;
+  /** Set for a compensation: the key of the step that it undoes, the path of a graph's flow, or one of the `UNDOES_` constants. */
+  readonly undoes?: string | undefined;
+  /** True for the step that records a graph node's `canStart`. */
+  readonly isGate?: boolean | undefined;
+  /** The option of the step or its scope. */
+  readonly afterFailure?: AfterFailure | undefined;
+}
+
+const AFTER_FAILURE = [undefined, "keep", "repeat"] as const;
+
+/** Encodes the facts. Fields with their usual values take no bytes. */
+export function callFactsToWire(facts: CallFacts): raftwork.CallFacts.$Properties {
+  const { after, follows, seenThrough, undoes, isGate, afterFailure } = facts;
+  return {
+    after,
+    followsBack: after - follows,
+    seenBack: after - seenThrough,
+    undoes: undoes ?? null,
+    isGate: isGate ?? null,
+    afterFailure: afterFailure === undefined ? null : AFTER_FAILURE.indexOf(afterFailure),
+  };
+}
+
+/** Decodes the facts. @throws {MalformedBytesError} */
+export function callFactsFromWire(wire: raftwork.CallFacts.$Properties): CallFacts {
+  const field = "CallFacts";
+  const after = uint32(wire.after, field);
+  // Most calls have nothing else, and this runs for every step.
+  const follows = wire.followsBack ? Math.max(after - uint32(wire.followsBack, field), 0) : after;
+  const seenThrough = wire.seenBack ? Math.max(after - uint32(wire.seenBack, field), 0) : after;
+  const facts = { after, follows, seenThrough };
+  if (!wire.undoes && !wire.isGate && !wire.afterFailure) return facts;
+  return Object.assign(
+    facts,
+    wire.undoes ? { undoes: text(wire.undoes, field) } : null,
+    flag(wire.isGate, field) ? { isGate: true } : null,
+    wire.afterFailure ? { afterFailure: choice(AFTER_FAILURE, wire.afterFailure, field) } : null,
+  );
+}
