@@ -1,0 +1,170 @@
+/**
+ * Draws the programs whose histories are recorded. The grammar is that of test/programs at 19fd193e, where the blocks and actions are
+ * described, with further blocks for the places where replay rules differ. A recording contains its programs, so this file may change.
+ */
+
+let state = 0;
+
+/** Returns a number from 0 to below `limit` (mulberry32). */
+export function below(limit) {
+  state = (state + 0x6d2b79f5) | 0;
+  let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
+  mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed);
+  return Math.floor((((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32) * limit);
+}
+
+const oneOf = (...values) => values[below(values.length)];
+const maybe = (percent, ...values) => (below(100) < percent ? oneOf(...values) : undefined);
+const list = (min, max, draw) => Array.from({ length: min + below(max - min + 1) }, draw);
+
+function weighted(...choices) {
+  let left = below(choices.reduce((sum, [weight]) => sum + weight, 0));
+  return choices.find(([weight]) => (left -= weight) < 0)[1]();
+}
+
+function work(canUndo) {
+  return {
+    ms: below(100) === 0 ? 40_000 : maybe(80, 10, 100, 100, 400, 700),
+    fails: maybe(16, "once", "once", "untilFork", "untilFork", "always"),
+    retries: maybe(40, true),
+    timeoutMs: maybe(10, 250, 2000),
+    ignoresAbort: maybe(55, true),
+    atMostOnce: maybe(12, true),
+    queued: maybe(10, true),
+    ...(canUndo && {
+      undo: maybe(80, "compensate", "compensate", "addCompensation"),
+      undoMs: maybe(60, 20, 200),
+      undoFails: maybe(15, "once", "untilFork", "always"),
+    }),
+  };
+}
+
+function childOptions() {
+  return {
+    cancellation: maybe(25, "try", "abandon"),
+    parentClosePolicy: maybe(50, "cancel", "cancel", "abandon"),
+  };
+}
+
+function leaf(isInSaga) {
+  return weighted(
+    [40, () => ({ type: "step", ...work(isInSaga) })],
+    [6, () => ({ type: "sleep", ms: oneOf(10, 150, 500) })],
+    [2, () => ({ type: "throw" })],
+    [6, () => ({ type: "assign" })],
+    [3, () => ({ type: "condition", timeoutMs: oneOf(120, 450) })],
+    [2, () => ({ type: "wait", signal: oneOf("yes", "no"), timeoutMs: oneOf(120, 450) })],
+    [1, () => ({ type: "variable" })],
+  );
+}
+
+function block(depth, isInSaga) {
+  if (depth === 0) return leaf(isInSaga);
+  const inner = () => block(depth - 1, isInSaga);
+  const body = () => list(1, 2, inner);
+  const branches = (type) => ({ type, direct: maybe(50, true), body: list(2, 3, inner) });
+  const timeoutMs = maybe(70, 50, 120, 450);
+  const cleanUp = () =>
+    maybe(
+      50,
+      list(1, 2, () => leaf(isInSaga)),
+    );
+  return weighted(
+    [isInSaga ? 26 : 12, () => leaf(isInSaga)],
+    [isInSaga ? 4 : 14, () => ({ type: "saga", body: list(1, 3, () => block(depth - 1, true)) })],
+    [2, () => ({ type: "sequence", body: list(2, 3, inner) })],
+    [5, () => branches("all")],
+    [2, () => branches("allSettled")],
+    [3, () => branches("race")],
+    [3, () => ({ type: "map", items: oneOf(2, 3), concurrency: maybe(40, 1, 2), body: body() })],
+    [4, () => ({ type: "scope", timeoutMs, shield: maybe(20, true), body: body() })],
+    [5, () => ({ type: "try", rethrows: maybe(40, true), body: body(), cleanUp: cleanUp() })],
+    [2, () => ({ type: "listen", timeoutMs, body: body() })],
+    [5, () => ({ type: "poll", afterMs: maybe(30, 50, 300), body: [inner()] })],
+    [4, () => ({ type: "child", ...childOptions(), body: list(1, 2, () => block(depth - 1)) })],
+    [1, () => ({ ...graph(depth - 1), ...childOptions() })],
+  );
+}
+
+function graphNode(depth) {
+  return {
+    ...weighted(
+      [6, () => ({ type: "node", ...work(true) })],
+      [1, () => ({ type: "flow", body: list(1, 2, () => block(depth)) })],
+    ),
+    delayMs: maybe(15, 50, 300),
+    priority: maybe(10, 1, 2),
+    waits: maybe(15, true),
+    result: maybe(30, "globalState", "globalState", "refused"),
+    hasErrorEdge: maybe(25, true),
+    next: depth === 0 ? undefined : list(0, 2, () => graphNode(depth - 1)),
+  };
+}
+
+function graph(depth) {
+  const next = list(1, 3, () => graphNode(depth));
+  return { type: "graph", concurrency: maybe(25, 1, 2), long: maybe(8, true), next };
+}
+
+function workflow() {
+  return {
+    type: "workflow",
+    continues: maybe(12, true),
+    queued: maybe(10, true),
+    exclusive: maybe(20, true),
+    handlersAfterMs: maybe(15, 200),
+    body: list(1, 3, () => block(3)),
+    onDeposit: maybe(50, [block(2)]),
+    onWithdraw: maybe(50, [block(2)]),
+  };
+}
+
+function when() {
+  return { afterCalls: maybe(60, 1, 1, 2, 3, 5), afterMs: maybe(60, 1, 2, 5, 30, 150) };
+}
+
+function action() {
+  const weights = { cancel: 8, terminate: 1, pause: 2, resume: 1, crash: 4 };
+  const messages = { deposit: 5, withdraw: 4, note: 3, yes: 3, no: 3 };
+  const type = weighted(
+    ...Object.entries({ ...weights, ...messages }).map(([name, weight]) => [weight, () => name]),
+  );
+  return { type, ...when(), times: maybe(40, 2, 3), downMs: maybe(50, 300, 3000) };
+}
+
+/** Actions on the first run, then up to two forks with actions on each. */
+function actions() {
+  const fork = () => ({ type: "fork", afterMs: maybe(70, 5, 1000), resumes: maybe(40, true) });
+  return [list(0, 5, action), list(0, 2, () => [fork(), list(0, 2, action)])].flat(3);
+}
+
+/** A part and everything in it, in the order of the text. */
+function flatten(part) {
+  const inner = Object.values(part).filter((value) => typeof value === "object");
+  return [part, ...inner.flat().flatMap(flatten)];
+}
+
+/** Puts a marker before a random block, replaces that block in half of the cases, and deploys the change at a random moment. */
+function addDeployment(program) {
+  const { body } = oneOf(...flatten(program.root).filter((part) => "body" in part)) ?? {};
+  if (body === undefined) return;
+  const at = below(body.length);
+  const old = body.splice(at, below(2));
+  body.splice(at, 0, { type: "patch", body: [block(1)], old });
+  program.actions.splice(below(program.actions.length + 1), 0, { type: "deploy", ...when() });
+}
+
+/** Returns the program of a seed. Each part of its root has a unique `name`. */
+export function programOf(seed) {
+  state = Math.imul(seed, 0x9e3779b1);
+  const program = {
+    startDelayMs: maybe(8, 200),
+    runTimeoutMs: maybe(4, 150, 600),
+    root: weighted([16, workflow], [4, () => graph(2)]),
+    actions: actions(),
+  };
+  if (program.startDelayMs) program.actions.unshift({ type: "withdraw", times: 2 });
+  if (below(100) < 37) addDeployment(program);
+  for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;
+  return JSON.parse(JSON.stringify(program));
+}

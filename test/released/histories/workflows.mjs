@@ -1,0 +1,318 @@
+/**
+ * Turns a program into workflows and graphs, for any build of the package. Their functions note each call and what came of it.
+ *
+ * Invariant: this is deployed code with recorded histories. A block makes the same calls, notes and awaits for good; a new behaviour needs
+ * a new block or option.
+ */
+
+/** The history limit of a program with a long graph. A graph continues as new at half of it. */
+export const HISTORY_EVENTS_MAX = 300;
+
+const WITHDRAWAL = 60;
+
+/** Leaves out the messages of the package's own errors, which may be reworded. */
+function describe(error) {
+  const own = error.name === "Error" ? ` ${error.message}` : "";
+  return `${error.name}${own}${error.cause instanceof Error ? ` < ${describe(error.cause)}` : ""}`;
+}
+
+export class Workflows {
+  /** The definitions by name. */
+  definitions = new Map();
+  /** What the functions have seen, in order. */
+  notes = [];
+  #raftwork;
+  #world;
+  #isNewCode;
+  #queue;
+
+  /** `world` performs the steps, and is not needed for a replay. The old code has no markers. */
+  constructor(raftwork, root, { world, isNewCode = true } = {}) {
+    this.#raftwork = raftwork;
+    this.#world = world;
+    this.#isNewCode = isNewCode;
+    this.#queue = raftwork.defineQueue?.({ name: "one slot", concurrency: 1 });
+    this.#define(root);
+  }
+
+  /** The definition and the input with which a workflow, a child or a graph is started. */
+  startOf({ type, name, next, long }) {
+    const definition = this.definitions.get(name);
+    if (type !== "graph") return [definition, { round: 1 }];
+    const filler = long ? [{ nodeName: "filler", config: HISTORY_EVENTS_MAX / 2 - 3 }] : [];
+    const initialNodes = [...nextNodes(next), ...filler];
+    return [definition, { initialState: { order: [], shared: {} }, initialNodes }];
+  }
+
+  #define(part) {
+    if (part.type === "graph") this.definitions.set(part.name, this.#graph(part));
+    if (part.type === "workflow" || part.type === "child") {
+      const options = { name: part.name, version: 1, ...(part.queued && { queue: this.#queue }) };
+      // oxlint-disable-next-line typescript/return-await -- the histories were recorded with it
+      const run = async (ctx, input) => await this.#workflow(part, ctx, input);
+      this.definitions.set(part.name, this.#raftwork.defineWorkflow(options, run));
+    }
+    for (const inner of Object.values(part).filter(Array.isArray).flat()) this.#define(inner);
+  }
+
+  #note({ ctx, balance }, text) {
+    const cancelled = ctx.abortSignal.aborted ? " cancelled" : "";
+    this.notes.push(`${text}; ${ctx.now()} ms${balance ? ` $${balance.value}` : ""}${cancelled}`);
+  }
+
+  // ---- workflows
+
+  async #workflow(part, ctx, { round }) {
+    const balance = await ctx.replicatedVar("balance", 100);
+    // Handlers add to the result, also after the function has returned.
+    const frame = { ctx, path: ctx.workflowId, balance, inbox: { handled: [] } };
+    if (part.handlersAfterMs) await ctx.sleep(part.handlersAfterMs);
+    if (part.type === "workflow") this.#handle(part, frame);
+    await this.#sequence(part.body, { ...frame, path: `${frame.path}/${round}` });
+    if (part.continues && round === 1) return ctx.continueAsNew({ round: 2 });
+    // Shows which signals are still buffered.
+    for (const name of ["yes", "no", "note"]) this.#listen(name, frame);
+    return { balance: balance.value, handled: frame.inbox.handled };
+  }
+
+  #handle({ exclusive, hasNoUpdates, onDeposit, onWithdraw }, frame) {
+    const handler = (name, amount, body) => async (ctx, id) => {
+      const inner = { ...frame, ctx, path: `${frame.path}/message${id}` };
+      this.#note(inner, `${name} ${id}`);
+      await frame.balance.update((balance) => balance + amount);
+      await this.#sequence(body, inner);
+      frame.inbox.handled.push(id);
+      return frame.balance.value;
+    };
+    const deposit = handler("deposit", 1, onDeposit);
+    frame.ctx.onSignal("deposit", exclusive ? { exclusive, handle: deposit } : deposit);
+    if (hasNoUpdates) return;
+    frame.ctx.onUpdate("withdraw", {
+      ...(exclusive && { exclusive }),
+      validate: () => {
+        if (frame.balance.value < WITHDRAWAL) throw new Error("insufficient funds");
+      },
+      handle: handler("withdraw", -WITHDRAWAL, onWithdraw),
+    });
+  }
+
+  /** Registers a handler, unless there is one or the signal is waited for. */
+  #listen(name, frame) {
+    try {
+      frame.ctx.onSignal(name, (ctx, id) => {
+        this.#note({ ...frame, ctx }, `${name} ${id}`);
+        frame.inbox?.handled.push(id);
+      });
+    } catch (error) {
+      this.#note(frame, `no handler of ${name}: ${describe(error)}`);
+    }
+  }
+
+  // ---- blocks
+
+  async #sequence(body, frame) {
+    for (const block of body ?? []) await this.#noted(block, frame);
+  }
+
+  async #noted(block, frame) {
+    try {
+      const result = await this.#call(block, frame);
+      this.#note(frame, `${block.name} = ${JSON.stringify(result) ?? ""}`);
+      return result;
+    } catch (error) {
+      this.#note(frame, `${block.name} ! ${describe(error)}`);
+      throw error;
+    }
+  }
+
+  /** Returns the promise of the context call itself where there is one, so that the engine sees what listens to it. */
+  #call(block, frame) {
+    const { type, name, body, timeoutMs: timeout } = block;
+    const { ctx, balance } = frame;
+    const inside = (more) => async (scoped) =>
+      this.#sequence(body, { ...frame, ...more, ctx: scoped });
+    this.notes.push(name);
+    switch (type) {
+      case "step":
+        return this.#step(block, frame);
+      case "sleep":
+        return ctx.sleep(block.ms);
+      case "throw":
+        return Promise.reject(new Error(name));
+      case "assign": {
+        const assigned = balance?.update((value) => value + 1);
+        this.#note(frame, "assigned");
+        return assigned;
+      }
+      case "condition": {
+        const before = balance?.value;
+        return ctx.condition(() => balance?.value !== before, { timeout });
+      }
+      case "wait":
+        return ctx.waitForSignal(block.signal, { timeout });
+      case "variable":
+        return this.#variable(name, ctx);
+      case "sequence":
+        return this.#sequence(body, frame);
+      case "all":
+      case "race":
+      case "allSettled":
+        return this.#combine(block, frame);
+      case "map": {
+        const paths = Array.from({ length: block.items }, (_, at) => `${frame.path}/${at}`);
+        const { concurrency } = block;
+        return ctx.map(name, paths, (scoped, path) => inside({ path })(scoped), { concurrency });
+      }
+      case "scope":
+        return ctx.scope(name, inside(), { timeout, shield: block.shield });
+      case "saga":
+        return ctx.saga(name, inside({ isInSaga: true }));
+      case "listen": {
+        const listen = (scoped) => {
+          this.#listen("note", { ...frame, ctx: scoped });
+          return inside()(scoped);
+        };
+        return ctx.scope(name, listen, { timeout });
+      }
+      case "try":
+        return this.#try(block, frame);
+      case "patch":
+        return this.#patch(block, frame);
+      case "poll":
+        return this.#poll(block, frame);
+      case "child":
+      case "graph": {
+        const { cancellation, parentClosePolicy } = block;
+        const options = { workflowId: `${frame.path}/${name}`, cancellation, parentClosePolicy };
+        return ctx.runChild(...this.startOf(block), options);
+      }
+      default:
+        throw new Error(`unknown block ${type}`);
+    }
+  }
+
+  #stepOptions({ atMostOnce, retries, timeoutMs, queued }) {
+    const retry = { maximumAttempts: retries ? 3 : 1, initialInterval: 100 };
+    return {
+      ...(atMostOnce ? { semantics: "atMostOnce" } : { retry }),
+      ...(queued && { queue: this.#queue }),
+      timeout: timeoutMs,
+    };
+  }
+
+  #step(block, { ctx, path, isInSaga }) {
+    const options = this.#stepOptions(block);
+    const undo = (step) => this.#world.undo(block, path, step);
+    if (isInSaga && block.undo === "compensate") options.compensate = (_result, step) => undo(step);
+    if (isInSaga && block.undo === "addCompensation") {
+      const repeatable = this.#stepOptions({ ...block, atMostOnce: false });
+      ctx.addCompensation(`undo ${block.name}`, undo, repeatable);
+    }
+    return ctx.step(block.name, (step) => this.#world.perform(block, path, step), options);
+  }
+
+  /** Declares a variable again after its first value has failed. */
+  async #variable(name, ctx) {
+    const fail = () => Promise.reject(new Error(name));
+    await ctx.replicatedVar(name, fail, { retry: { maximumAttempts: 1 } }).catch(() => {});
+    return (await ctx.replicatedVar(name, 1)).value;
+  }
+
+  #combine({ type, body, direct }, frame) {
+    const all = body.map((one) => (direct ? this.#call(one, frame) : this.#noted(one, frame)));
+    if (type !== "allSettled") return Promise[type](all);
+    return Promise.allSettled(all).then((ends) => ends.map(({ status }) => status));
+  }
+
+  async #try({ name, body, cleanUp, rethrows }, frame) {
+    try {
+      await this.#sequence(body, frame);
+    } catch (error) {
+      const run = (ctx) => this.#sequence(cleanUp, { ...frame, ctx });
+      if (cleanUp) await frame.ctx.scope(name, run, { shield: true });
+      if (rethrows) throw error;
+    }
+  }
+
+  async #patch({ name, body, old }, frame) {
+    const isNew = this.#isNewCode && (await frame.ctx.patched(name));
+    await this.#sequence(isNew ? body : old, frame);
+    return isNew;
+  }
+
+  /** Races two waits against a block, which may have been started earlier. */
+  async #poll({ body: [block], afterMs }, frame) {
+    const { ctx } = frame;
+    const early = afterMs && this.#call(block, frame);
+    // Its failure would be an unhandled rejection until the race.
+    if (afterMs && block.type !== "step") early?.catch(() => {});
+    if (afterMs) await ctx.sleep(afterMs);
+    const waits = [ctx.waitForSignal("yes"), ctx.waitForSignal("no")];
+    return Promise.race([...waits, afterMs ? early : this.#call(block, frame)]);
+  }
+
+  // ---- graphs
+
+  #graph({ name, concurrency, next }) {
+    const filler = (_ctx, _state, left) => ({
+      nextNodes: left === 0 ? [] : [{ nodeName: "filler", config: left - 1 }],
+    });
+    const recover = { flow: async (ctx, state) => this.#note({ ctx }, JSON.stringify(state)) };
+    const order = (all, more) => {
+      this.notes.push(`update of ${more}`);
+      return [...all, ...more];
+    };
+    const refused = () => {
+      throw new Error("refused");
+    };
+    const nodes = { ...Object.fromEntries(this.#nodes(next)), filler, recover };
+    const reducers = { order, refused };
+    return this.#raftwork.defineGraph({ name, version: 1, concurrency, reducers, nodes });
+  }
+
+  #nodes(nodes = []) {
+    return nodes.flatMap((node, at) => {
+      const before = node.waits && nodes[at - 1];
+      const own = {
+        ...this.#codeOf(node),
+        ...(before && { canStart: (state) => before.name in state }),
+        ...(node.hasErrorEdge && { onFailure: () => [{ nodeName: "recover" }] }),
+      };
+      return [[node.name, own], ...this.#nodes(node.next)];
+    });
+  }
+
+  #codeOf(node) {
+    const { name, result } = node;
+    const resultOf = (data, state) => ({
+      ...(result === "globalState"
+        ? {
+            globalState: {
+              ...state,
+              [name]: data,
+              shared: { ...state.shared, own: { [name]: 1 } },
+            },
+          }
+        : { update: { [name]: data, order: [name], ...(result === "refused" && { refused: 1 }) } }),
+      nextNodes: nextNodes(node.next),
+      data,
+    });
+    if (node.type === "flow") {
+      const flow = async (ctx, state) => {
+        this.#note({ ctx }, `${name} with ${Object.keys(state).join()}`);
+        await this.#sequence(node.body, { ctx, path: ctx.workflowId });
+        return resultOf(0, state);
+      };
+      return { flow };
+    }
+    return {
+      ...this.#stepOptions(node),
+      execute: async (step, state) => resultOf(await this.#world.perform(node, "", step), state),
+      ...(node.undo && { compensate: (step) => this.#world.undo(node, "", step) }),
+    };
+  }
+}
+
+function nextNodes(nodes = []) {
+  return nodes.map(({ name, delayMs, priority }) => ({ nodeName: name, delay: delayMs, priority }));
+}
