@@ -52,14 +52,14 @@ function fullHashOf(commit) {
   );
 }
 
-/** True if the checkout has installed exactly the versions that the commit names for building and running. */
+/** True if the checkout has installed exactly the versions that the commit's lock file has for its own dependencies. */
 function canShareModules(hash) {
-  const { dependencies, devDependencies } = JSON.parse(git("show", `${hash}:package.json`).stdout);
-  return Object.entries({ ...dependencies, ...devDependencies }).every(([name, requested]) => {
+  const { packages } = JSON.parse(git("show", `${hash}:package-lock.json`).stdout);
+  const { dependencies, devDependencies } = packages[""];
+  return Object.keys({ ...dependencies, ...devDependencies }).every((name) => {
     if (NOT_FOR_BUILDS.test(name)) return true;
     const manifest = join(root, "node_modules", name, "package.json");
-    // An alias is written as `npm:name@version`.
-    const version = requested.split("@").at(-1);
+    const { version } = packages[`node_modules/${name}`];
     return existsSync(manifest) && JSON.parse(readFileSync(manifest, "utf8")).version === version;
   });
 }
