@@ -4,8 +4,8 @@
  * `require`, in Jest, Bun and Deno) and never twice in one process. Dependencies are not bundled:
  * they are installed next to this package.
  */
-import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join, relative, sep } from "node:path";
 import { rolldown } from "rolldown";
 
 /** One bundle per thread. Threads share no code, so each file contains only what its thread runs. */
@@ -29,11 +29,15 @@ const BUNDLES = [
 
 /** The modules that a client shares with a node. With their imports they form a file that both load, so each error class exists once. */
 const CALLS =
-  /src\/(api\/register-type|runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
+  /^src\/(api\/register-type|runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
+
+/** The modules that may go into the file that several entries share. */
+const SHARED =
+  /^src\/(?!(config|server|http|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/;
 
 /** Files that are shipped as they are: a worker's script, and the only import() that stays one. */
 const COPIED = ["src/runtime/watch/turn-watch-worker.mjs", "src/util/import-module.cjs"];
-const IMPORT_MODULE = /\/import-module\.cjs$/;
+const IMPORT_MODULE = /[\\/]import-module\.cjs$/;
 
 function installed(root) {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -41,10 +45,23 @@ function installed(root) {
   return names.map((name) => new RegExp(`^${name}(/|$)`));
 }
 
+/** Throws if a file of lib/ requires a relative path that does not exist. The bundler does not check the paths of external files. */
+function checkImports(lib) {
+  for (const file of readdirSync(lib).filter((name) => name.endsWith(".js"))) {
+    const code = readFileSync(join(lib, file), "utf8");
+    for (const [, target] of code.matchAll(/\brequire\("(\.[^"]+)"\)/g)) {
+      if (existsSync(join(lib, target))) continue;
+      throw new Error(`bundle: lib/${file} requires ${target}, which is missing`);
+    }
+  }
+}
+
 /** Writes the bundles. */
 export async function bundle(root) {
   const lib = join(root, "lib");
   const external = [...installed(root), IMPORT_MODULE];
+  // A module's id is its absolute path, with the separators of the platform.
+  const matching = (pattern) => (id) => pattern.test(relative(root, id).replaceAll(sep, "/"));
   for (const { input, chunk } of BUNDLES) {
     const build = await rolldown({
       cwd: root,
@@ -66,12 +83,10 @@ export async function bundle(root) {
       // cluster or a transport. Lazily loaded code gets its own file.
       codeSplitting: {
         groups: [
-          ...(input.client === undefined ? [] : [{ name: "calls", priority: 1, test: CALLS }]),
-          {
-            name: chunk,
-            minShareCount: 2,
-            test: /src\/(?!(config|server|http|cli|client|testing|cluster|postgres|runtime\/thread)\/|transport\/(?!wire\.ts)|storage\/(memory-disk|backup-file))/,
-          },
+          ...(input.client === undefined
+            ? []
+            : [{ name: "calls", priority: 1, test: matching(CALLS) }]),
+          { name: chunk, minShareCount: 2, test: matching(SHARED) },
         ],
       },
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
@@ -88,4 +103,5 @@ export async function bundle(root) {
   for (const file of COPIED) copyFileSync(join(root, file), join(lib, basename(file)));
   // Marks lib/ as CommonJS, whatever the enclosing package declares.
   writeFileSync(join(lib, "package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);
+  checkImports(lib);
 }
