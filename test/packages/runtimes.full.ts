@@ -1,8 +1,10 @@
-/** Goal: the installed package runs in Bun and Deno and from CommonJS emitted by TypeScript, and loads little. */
+/** Goal: the installed package runs in Bun and Deno, also as a cluster, and from CommonJS emitted by TypeScript, and loads little. */
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { freePorts } from "../processes/started-node.ts";
+import { Child } from "../support/child.ts";
 import { PRINTED, Project, program } from "./project.ts";
 
 const EXAMPLES = fileURLToPath(new URL("../../examples", import.meta.url));
@@ -22,12 +24,15 @@ afterAll(async () => {
   await project.remove();
 });
 
-test.each([
-  ["Bun", ["bun"]],
-  ["Deno", ["deno", "run", "--allow-all"]],
-])(
+/** The programs themselves: a wrapper script would get the signals in their place. */
+const ENGINES = [
+  ["Bun", ["node_modules/bun/bin/bun.exe"]],
+  ["Deno", ["node_modules/deno/deno", "run", "--allow-all"]],
+] as const;
+
+test.each(ENGINES)(
   "%s runs the orders example, and Node continues with its data",
-  async (name, [command = "", ...args]) => {
+  async (name, [command, ...args]) => {
     const receipts = await project.run(command, ...args, "examples/01-order.ts");
     for (let order = 1001; order <= 1020; order += 1)
       expect(receipts).toMatch(new RegExp(`^${order} .* (shipped|held)`, "m"));
@@ -38,6 +43,57 @@ test.each([
     expect(await project.run("node", `${name}.mjs`)).toBe(PRINTED);
   },
   300_000,
+);
+
+/** One node of three. The run prints a line in its first step, and then waits for a signal, which a line on stdin sends. */
+const NODE = `
+import { setTimeout as delay } from "node:timers/promises";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+
+const [dataDir, nodeId, ...addresses] = process.argv.slice(2);
+const initialNodes = addresses.map((address, at) => ({ nodeId: "n" + at, address }));
+const port = Number(initialNodes.find((one) => one.nodeId === nodeId).address.split(":")[1]);
+const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
+  await ctx.step("reserve", () => console.log("reserved"));
+  await ctx.waitForSignal("paid");
+  const before = await ctx.step("before", () => performance.timeOrigin + performance.now());
+  await ctx.sleep("1s");
+  return ctx.step("ship", () => performance.timeOrigin + performance.now() - before > 900);
+});
+// An application loads its modules first. The clock of a thread that starts now is behind by more than a lease.
+await delay(3000);
+const runtime = await WorkflowRuntime.open({
+  dataDir, nodeId, listen: { host: "127.0.0.1", port }, cluster: { initialNodes }, workflows: [order], closeOn: ["SIGTERM", "SIGHUP", "SIGBREAK"],
+});
+const info = () => runtime.cluster.info();
+while (info().members.filter(({ role }) => role === "voter").length < 3) await delay(50);
+const run = await runtime.startWorkflow(order, undefined, { workflowId: "order-1" });
+console.log("leader " + info().leaderNodeId);
+await new Promise((resolve) => process.stdin.once("data", resolve));
+await run.signal("paid");
+console.log("slept " + (await run.waitForCompletion()));
+`;
+
+test.each(ENGINES)(
+  "three processes of %s survive a killed leader",
+  async (name, [command, ...args]) => {
+    await project.write({ "node.mjs": NODE });
+    const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const options = { program: command, cwd: project.folder, env: project.env };
+    const nodes = addresses.map(
+      (_, at) =>
+        new Child([...args, "node.mjs", `./${name}-${at}`, `n${at}`, ...addresses], options),
+    );
+    const [told = ""] = await Promise.all(nodes.map((node) => node.line("leader n")));
+    await Promise.any(nodes.map((node) => node.line("reserved")));
+    const [leader] = nodes.splice(Number(told.at(-1)), 1);
+    expect(await leader?.kill()).toMatchObject({ signal: "SIGKILL" });
+    for (const node of nodes) node.process.stdin.write("go\n");
+    for (const node of nodes) expect(await node.line("slept")).toBe("slept true");
+    const ends = await Promise.all(nodes.map((node) => node.kill("SIGTERM")));
+    expect(ends).toMatchObject([{ code: 0 }, { code: 0 }]);
+  },
+  120_000,
 );
 
 test("with `module: commonjs` TypeScript finds the types of all entries, and the program runs", async () => {

@@ -100,6 +100,25 @@ describe("shared memory cells", () => {
     return { advance, host, main: new ThreadCells(now, host.buffer) };
   }
 
+  test.each([
+    { name: "started 5 s later, as in Bun and Deno", behindMs: 5000, errorMs: 1 },
+    { name: "is that of the main thread, as in Node.js", behindMs: 0, errorMs: 0 },
+  ])("the threads agree on the time if the host's clock $name", ({ behindMs, errorMs }) => {
+    let time = 1e9;
+    const main = new ThreadCells(() => time);
+    const host = new ThreadCells(() => time - behindMs, main.buffer);
+    for (const latencyMs of [80, 1, 7]) {
+      main.alive();
+      time += latencyMs;
+      host.alignClock();
+    }
+    host.notifyMain({ machineTime: 5000, leaseLeftMs: 100 });
+    // The error is the shortest latency, and makes the lease shorter, never longer.
+    expect(main.leaseLeftMs).toBe(100 - errorMs);
+    expect(main.machineTimeNow()).toBe(5000 + errorMs);
+    expect(host.unresponsiveForMs()).toBe(7 - errorMs);
+  });
+
   test("the log clock advances between two updates by the host, and never goes back", () => {
     const { advance, host, main } = cells();
     host.notifyMain({ machineTime: 5000, leaseLeftMs: 0 });

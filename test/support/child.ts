@@ -10,6 +10,8 @@ import { deferred } from "./promises.ts";
 export interface ChildOptions extends SpawnOptionsWithoutStdio {
   /** A command that runs Node.js, such as `ip netns exec NAME`. */
   readonly within?: readonly string[];
+  /** The executable, if it is not this Node.js. */
+  readonly program?: string;
 }
 
 export interface Ended {
@@ -29,8 +31,8 @@ export class Child {
   #hasEnded = false;
 
   /** Starts Node.js with these arguments. */
-  constructor(args: readonly string[], { within = [], ...options }: ChildOptions = {}) {
-    const [command = "", ...all] = [...within, process.execPath, ...args];
+  constructor(args: readonly string[], { within = [], program, ...options }: ChildOptions = {}) {
+    const [command = "", ...all] = [...within, program ?? process.execPath, ...args];
     this.process = spawn(command, all, options);
     for (const name of ["stdout", "stderr"] as const) {
       this.process[name].setEncoding("utf8").on("data", (chunk: string) => {

@@ -20,7 +20,7 @@ const CELL_BYTES = 8;
 const PER_MS = 1000;
 const FOREVER = 2n ** 62n;
 
-/** Returns a monotonic clock in ms that is the same in all threads of a process, unlike a thread's own clock, which starts with the thread. */
+/** Returns a monotonic clock in ms. In Node.js it is the same in all threads; in Bun and Deno it starts with the thread (see `alignClock`). */
 export function processClock(): () => number {
   const offset = Number(process.hrtime.bigint()) / 1e6 - performance.now();
   return () => performance.now() + offset;
@@ -30,17 +30,27 @@ export function processClock(): () => number {
 export class ThreadCells {
   readonly buffer: SharedArrayBuffer;
   readonly #cells: BigInt64Array;
-  readonly #now: () => number;
+  readonly #clock: () => number;
+  /** How far this thread's clock is known to be behind the common clock, which is the main thread's, in ms. */
+  #behindMs = 0;
   #machineTime = 0;
 
-  /** `now` is the clock that both threads share. `buffer` is the other thread's cells; without it, new ones are allocated. */
+  /** `now` is this thread's clock. `buffer` is the other thread's cells; without it, new ones are allocated. */
   constructor(
     now: () => number,
     buffer: SharedArrayBuffer = new SharedArrayBuffer(CELLS * CELL_BYTES),
   ) {
     this.buffer = buffer;
     this.#cells = new BigInt64Array(buffer);
-    this.#now = now;
+    this.#clock = now;
+  }
+
+  /**
+   * Moves the clock of the host's thread forward to the main thread's last heartbeat, if that seems to be in the future. The clock stays
+   * behind by the age of the heartbeat, which can only shorten the lease.
+   */
+  alignClock(): void {
+    this.#behindMs = Math.max(this.#behindMs, this.#get(ALIVE) - this.#clock());
   }
 
   /** Publishes the log clock and the remaining leader lease, in ms. A negative `contactLeftMs` means no lease. */
@@ -96,6 +106,10 @@ export class ThreadCells {
   /** Blocks until the host's thread has called `disconnected()`, or the timeout has passed. */
   waitUntilDisconnected(timeoutMs: number): void {
     Atomics.wait(this.#cells, DISCONNECTED, 0n, timeoutMs);
+  }
+
+  #now(): number {
+    return this.#clock() + this.#behindMs;
   }
 
   #put(cell: number, ms: number): void {

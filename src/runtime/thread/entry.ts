@@ -166,6 +166,10 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
     exiting: disconnect,
   },
   calls: {
+    alignClock: () => {
+      cells.alignClock();
+      return Promise.resolve(null);
+    },
     open,
     setKeys: (body, signal) => openServer().calls.setKeys(body, signal),
     start: (body, signal) => openServer().calls.start(body, signal),

@@ -26,6 +26,8 @@ import type { GroupView, ToHost, ToMain } from "./records.ts";
 const YOUNG_GENERATION_MEBIBYTES = 12;
 /** How long the exit of the process waits for a thread to destroy its connections, in ms. It takes one turn of the thread's event loop. */
 const DISCONNECT_TIMEOUT_MS = 1000;
+/** The first round waits for the thread to load, and a busy machine may delay another. */
+const CLOCK_ROUNDS = 4;
 
 /** The running threads of cluster nodes. They share one listener, because Node.js warns of more than ten. */
 const clusterThreads = new Set<HostThread>();
@@ -139,6 +141,14 @@ export class HostThread {
   /** True once the thread has exited or failed. */
   get hasExited(): boolean {
     return this.#hasExited;
+  }
+
+  /** Aligns the thread's clock with this one, to within the fastest delivery of a message. */
+  async alignClock(): Promise<void> {
+    for (let round = 0; round < CLOCK_ROUNDS; round += 1) {
+      this.cells.alive();
+      await this.channel.call("alignClock", null);
+    }
   }
 
   /** Waits for a response, ignoring the rejection if the thread has exited. */

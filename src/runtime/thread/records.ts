@@ -89,6 +89,8 @@ export interface ToHost {
     readonly exiting: null;
   };
   readonly calls: {
+    /** The main thread has just recorded a heartbeat; see `ThreadCells.alignClock`. */
+    readonly alignClock: readonly [asked: null, answer: null];
     /** The keys are undefined without encryption. */
     readonly open: readonly [asked: Keys | undefined, answer: OpenedHost];
     readonly setKeys: readonly [asked: Keys, answer: null];

@@ -44,7 +44,7 @@ const AFTER_CALL_MS = 250;
 /** Handles the main thread's posts and calls once the host is open. */
 export class ThreadServer implements LogSink {
   readonly posts: Omit<PostHandlers<ToHost>, "candidates" | "exiting">;
-  readonly calls: Omit<CallHandlers<ToHost>, "open">;
+  readonly calls: Omit<CallHandlers<ToHost>, "alignClock" | "open">;
   readonly #options: ThreadServerOptions;
   readonly #mirror: ThreadMirror;
   /** Generation of the state that the main thread reads. */
@@ -168,7 +168,7 @@ export class ThreadServer implements LogSink {
     };
   }
 
-  #makeCalls(): Omit<CallHandlers<ToHost>, "open"> {
+  #makeCalls(): Omit<CallHandlers<ToHost>, "alignClock" | "open"> {
     const { host, group, watch } = this.#options;
     const { admin, log } = host;
     return {

@@ -121,6 +121,7 @@ export class ThreadHost implements RaftHost {
       database = await openShared(directory, options);
       const { keys } = options;
       const encryption = keys ? await ThreadEncryption.open(keys, directory, thread) : null;
+      await thread.alignClock();
       const opened = await thread.channel.call("open", keys);
       const log = new ThreadLog({
         channel: thread.channel,
