@@ -1,4 +1,4 @@
-# Replicas without volumes, whose log is in an existing PostgreSQL database. The image needs the package pg: npm install pg
+# Replicas without persistent volumes, whose log is in an existing PostgreSQL database. The image needs the package pg: npm install pg
 #   kubectl create secret generic raftwork-database --from-literal=url=postgres://user:password@host:5432/database
 #   kubectl apply -f postgres.yaml
 apiVersion: apps/v1
@@ -22,12 +22,20 @@ spec:
         seccompProfile: { type: RuntimeDefault }
         runAsNonRoot: true
         runAsUser: 1000
+      volumes:
+        # Holds the node's copy of the state, which it builds from the database at each start.
+        - name: temporary
+          emptyDir: {}
       containers:
         - name: node
           image: registry.example/orders:1
           securityContext:
             allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
+          volumeMounts:
+            - name: temporary
+              mountPath: /tmp
           env:
             - name: RAFTWORK_LOG
               valueFrom:

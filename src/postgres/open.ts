@@ -1,7 +1,8 @@
 /** Opens a node whose log is in PostgreSQL, and restores a backup into a database. */
-import { lstat, mkdtemp, readdir, rm } from "node:fs/promises";
+import { lstat, mkdtemp, readdir } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { InvalidArgumentError } from "../errors/index.ts";
 import { openTransport } from "../runtime/host/open-transport.ts";
 import type { StateAt } from "../runtime/log-option.ts";
 import { NodeCore } from "../runtime/node-core.ts";
@@ -10,6 +11,7 @@ import { NodeGuard } from "../runtime/watch/crash-loop-guard.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { expectUnlocked } from "../storage/table/level-store.ts";
+import { rm } from "../util/files.ts";
 import { openDatabase } from "./database.ts";
 import { PostgresHost, type PostgresHostOptions } from "./host.ts";
 import { expectUnused, restoreSnapshot } from "./snapshots.ts";
@@ -89,7 +91,17 @@ async function temporaryDirectory(): Promise<string> {
     // A failure means that the directory is in use, or that another process has removed it.
     if (name.startsWith(TEMPORARY)) await removeIfUnused(join(tmpdir(), name)).catch(() => null);
   }
-  return mkdtemp(join(tmpdir(), TEMPORARY));
+  return mkdtemp(join(tmpdir(), TEMPORARY)).catch((cause: NodeJS.ErrnoException) => {
+    throw new InvalidArgumentError(
+      {
+        field: "dataDir",
+        expected:
+          "a writable directory for the copy of the state, or a writable temporary directory",
+        found: `none, and ${JSON.stringify(tmpdir())}: ${cause.code ?? cause.message}`,
+      },
+      { cause },
+    );
+  });
 }
 
 async function removeIfUnused(dataDir: string): Promise<void> {

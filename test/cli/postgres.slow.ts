@@ -169,7 +169,10 @@ test("the commands of the configuration and their errors hide the password", asy
 
 test("the replicas of deploy/kubernetes/postgres.yaml become ready", async () => {
   const manifest = parse(readFileSync(join(root, "deploy/kubernetes/postgres.yaml"), "utf8"));
-  const [container] = manifest.spec.template.spec.containers;
+  const { containers, volumes } = manifest.spec.template.spec;
+  const [container] = containers;
+  // The root is read-only, so the copy of the state needs a volume.
+  expect(container.volumeMounts).toEqual([{ name: volumes[0].name, mountPath: "/tmp" }]);
   const secret = await server.createDatabase();
   const variables = container.env as { name: string; value?: string }[];
   const env = Object.fromEntries(variables.map(({ name, value = secret }) => [name, value]));

@@ -92,6 +92,19 @@ describe("a cluster", () => {
     expect(executions).toHaveLength(9);
   });
 
+  test("without a writable temporary directory, the error names dataDir, which then helps", async () => {
+    const [url, temporary] = [await server.createDatabase(), join(root, "missing")];
+    vi.stubEnv("TMPDIR", temporary);
+    await expect(open(url)).rejects.toMatchObject({
+      code: "ERR_INVALID_ARGUMENT",
+      field: "dataDir",
+      message: expect.stringContaining(`${JSON.stringify(temporary)}: ENOENT`),
+    });
+    const dataDir = join(root, "writable");
+    const node = await open(url, "a", { dataDir });
+    expect(await node.runWorkflow(tour, { labels: ["a"] })).toEqual([10]);
+  });
+
   test("a run continues in a new process, which is not told of earlier runs and leaves no files", async () => {
     const [url, temporary] = [await server.createDatabase(), join(root, "temporary")];
     mkdirSync(temporary);
