@@ -1,9 +1,10 @@
 /** A context is a name for a server: its address and its token file. Contexts are stored in a per-user file. */
-import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { parse, stringify } from "yaml";
 import { yamlText } from "../util/file-text.ts";
+import { rename } from "../util/files.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 /** One server, or several nodes of one cluster. */

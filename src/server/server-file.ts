@@ -3,8 +3,9 @@
  * exists while the server is open, and after a crash until the next server replaces it. Nothing else relies on it.
  */
 import { randomUUID } from "node:crypto";
-import { readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { rename, rm } from "../util/files.ts";
 import type { Logger } from "../util/logger.ts";
 
 const NAME = "SERVER";

@@ -11,7 +11,7 @@
  * Encryption authenticates the previous hash and the mark of the last block, so blocks cannot be moved or removed either.
  */
 import { createHash, randomBytes } from "node:crypto";
-import { type FileHandle, link, lstat, open, rename, rm } from "node:fs/promises";
+import { type FileHandle, link, lstat, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { promisify } from "node:util";
 import { brotliCompress, brotliDecompress, constants } from "node:zlib";
@@ -24,6 +24,7 @@ import type { StateReader, StateRow } from "../model/state/state-reader.ts";
 import { readValue } from "../model/state/state-rows.ts";
 import { bytes, text, uint64 } from "../model/wire/wire.ts";
 import { invariant } from "../util/assert.ts";
+import { rename, rm } from "../util/files.ts";
 import { syncDirectory } from "./base/durable-files.ts";
 import type { Cipher } from "./encryption/cipher.ts";
 

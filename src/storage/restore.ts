@@ -4,11 +4,12 @@
  * Invariants: that subdirectory is created first and removed last, and no node opens a directory that has it. A restore deletes only what it, or
  * an interrupted one, has written.
  */
-import { mkdir, readdir, rename, rm } from "node:fs/promises";
+import { mkdir, readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { StateRow } from "../model/state/state-reader.ts";
 import { EMPTY_CONF_STATE } from "../raft/types.ts";
+import { rename, rm } from "../util/files.ts";
 import { DataDir, DataPaths } from "./base/data-dir.ts";
 import { syncDirectory } from "./base/durable-files.ts";
 import { statePrefix } from "./base/keys.ts";

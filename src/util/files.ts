@@ -1,11 +1,18 @@
 /**
- * The parts of `node:fs/promises` that the Raft host's thread needs, built on the callbacks of `node:fs`.
+ * The parts of `node:fs/promises` that the Raft host's thread needs, built on the callbacks of `node:fs`. Other code renames and removes
+ * files through this module too, because Windows needs retries.
  *
  * Node.js 20 aborts the process if a worker is terminated while it starts an operation of `node:fs/promises`, and `process.exit()`
  * terminates all workers. The callback functions do not have that fault.
  */
 import * as fs from "node:fs";
 import { promisify } from "node:util";
+import { systemScheduler } from "./scheduler.ts";
+
+/** Windows answers with these codes while another program, such as a virus scanner, has the file open. */
+const HELD_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
+/** Delays before each retry of an operation on a held file, in ms: 5 s in all. */
+const HELD_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
 
 /** Rejects unless the path exists and has the permissions. */
 export const access: typeof fs.access.__promisify__ = promised("access");
@@ -21,10 +28,10 @@ export const readFile: typeof fs.readFile.__promisify__ = promised("readFile");
 export const realpath: (path: string) => Promise<string> = promisify(
   (fs.realpath as Partial<typeof fs.realpath>).native ?? fs.realpath,
 );
-/** Renames a file or directory. */
-export const rename: typeof fs.rename.__promisify__ = promised("rename");
-/** Removes a file or directory. */
-export const rm: typeof fs.rm.__promisify__ = promised("rm");
+/** Renames a file or directory. On Windows, retries while it is held. */
+export const rename: typeof fs.rename.__promisify__ = whileHeld(promised("rename"));
+/** Removes a file or directory. On Windows, retries while it is held. */
+export const rm: typeof fs.rm.__promisify__ = whileHeld(promised("rm"));
 /** Returns the metadata of a path. */
 export const stat: typeof fs.stat.__promisify__ = promised("stat");
 /** Creates a symbolic link. */
@@ -68,6 +75,37 @@ export class OpenFile {
   close(): Promise<void> {
     return promisify(fs.close)(this.#descriptor);
   }
+}
+
+/** Calls a blocking rename or removal. On Windows, retries while the file is held. */
+export function whileHeldSync(change: () => void): void {
+  for (const delayMs of HELD_DELAYS_MS) {
+    try {
+      return change();
+    } catch (error) {
+      if (!isHeld(error)) throw error;
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
+  }
+  change();
+}
+
+function whileHeld(change: (...args: unknown[]) => Promise<void>): typeof change {
+  return async (...args) => {
+    for (const delayMs of HELD_DELAYS_MS) {
+      try {
+        return await change(...args);
+      } catch (error) {
+        if (!isHeld(error)) throw error;
+      }
+      await new Promise<void>((resolve) => systemScheduler.setTimeout(resolve, delayMs));
+    }
+    await change(...args);
+  };
+}
+
+function isHeld(error: unknown): boolean {
+  return process.platform === "win32" && HELD_CODES.includes((error as NodeJS.ErrnoException).code);
 }
 
 function countOf(

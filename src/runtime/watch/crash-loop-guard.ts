@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { join, resolve } from "node:path";
 import type { RunName } from "../../model/state/state-keys.ts";
+import { whileHeldSync } from "../../util/files.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunGuard, WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
@@ -231,7 +232,7 @@ export class BootRecords {
   close(): void {
     if (this.#isClosed) return;
     this.abandon();
-    this.#attempt(() => rmSync(this.#bootRecordPath, { force: true }));
+    this.#attempt(() => whileHeldSync(() => rmSync(this.#bootRecordPath, { force: true })));
   }
 
   /** Closes the file without removing it, as if the process had died. */
@@ -250,12 +251,12 @@ export class BootRecords {
     const lines = [...this.#suspects.values()].map((suspect) => `${JSON.stringify(suspect)}\n`);
     this.#attempt(() => {
       if (lines.length === 0) {
-        rmSync(this.suspectsPath, { force: true });
+        whileHeldSync(() => rmSync(this.suspectsPath, { force: true }));
         return;
       }
       const fresh = `${this.suspectsPath}.new`;
       writeFileSync(fresh, lines.join(""), { flush: true });
-      renameSync(fresh, this.suspectsPath);
+      whileHeldSync(() => renameSync(fresh, this.suspectsPath));
     });
   }
 
