@@ -8,7 +8,12 @@ import { SagaFailedError } from "../errors/index.ts";
 import { isOfBuiltIn } from "../util/built-in.ts";
 import { utf8Size } from "./base/names.ts";
 import type { Failure } from "./commands/command.ts";
-import { classNamesOf, reviveError, SEPARATE_PROPERTIES } from "./values/error-revival.ts";
+import {
+  classNamesOf,
+  fieldKeysOf,
+  reviveError,
+  SEPARATE_PROPERTIES,
+} from "./values/error-revival.ts";
 import { decodePayload, encodeWithNotes, notesOf } from "./values/payload-codec.ts";
 
 /** Maximum size of a failure, including its causes. */
@@ -240,7 +245,7 @@ function ownFields(source: object): Record<string, unknown> {
   const fields = noFields();
   let keys: readonly string[] = [];
   try {
-    keys = Object.keys(source);
+    keys = fieldKeysOf(source);
   } catch {
     // A proxy that hides its keys has no fields.
   }

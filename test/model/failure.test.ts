@@ -16,6 +16,16 @@ import {
 import { decodePayload } from "../../src/model/values/payload-codec.ts";
 import { cases } from "../support/suite.ts";
 
+/** The error of `using` when both the block and the disposal throw. Before Node.js 24, an imitation. */
+function suppressedError(error: unknown, suppressed: unknown): Error {
+  if (typeof SuppressedError === "function") return new SuppressedError(error, suppressed, "both");
+  return Object.defineProperties(new Error("both"), {
+    name: { value: "SuppressedError" },
+    error: { value: error },
+    suppressed: { value: suppressed },
+  });
+}
+
 class CardDeclined extends Error {
   override readonly name = "CardDeclined";
   readonly code = 402;
@@ -83,6 +93,21 @@ describe("an error is restored", () => {
       Object.assign(new Error("b"), { thrown: "b" }),
     ]);
     expect(back.cause).toEqual(new Error("c"));
+  });
+
+  test("with both errors of a SuppressedError, whether it is thrown or in a value", () => {
+    const [closing, working] = [new TypeError("closing"), new RangeError("working")];
+    const error = suppressedError(closing, suppressedError("text", working));
+    const both = {
+      name: "SuppressedError",
+      error: closing,
+      suppressed: { name: "SuppressedError", error: "text", suppressed: working },
+    };
+    expect(there(error)).toMatchObject(both);
+    expect(there(Object.assign(new Error("outer"), { value: [error] }))).toMatchObject({
+      value: [both],
+    });
+    expect(Object.keys(there(there(error)))).toEqual(["error", "suppressed"]);
   });
 
   test("from a failure that stores a numeric code as a string, and as a number in its fields", () => {

@@ -28,6 +28,13 @@ export interface ErrorParts {
 /** Properties of an error that are stored separately, not in `fields`. */
 export const SEPARATE_PROPERTIES: ReadonlySet<string> = new Set(["message", "stack", "cause"]);
 
+/** Returns the keys of an error's fields: its enumerable properties, and the two errors of a SuppressedError, which are not enumerable. */
+export function fieldKeysOf(error: object): readonly string[] {
+  const keys = Object.keys(error);
+  const isSuppressed = Object.hasOwn(error, "suppressed") && Object.hasOwn(error, "error");
+  return isSuppressed ? [...new Set([...keys, "error", "suppressed"])] : keys;
+}
+
 type ErrorClass = new (message?: string, options?: ErrorOptions) => Error;
 
 const BUILT_IN: ReadonlyMap<string, ErrorClass> = new Map<string, ErrorClass>([

@@ -16,6 +16,7 @@ import {
   classNamesOf,
   type ErrorParts,
   errorClassBack,
+  fieldKeysOf,
   SEPARATE_PROPERTIES,
 } from "./error-revival.ts";
 import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
@@ -305,7 +306,7 @@ class Copying {
 
   #copiedErrorFields(error: Error): Record<string, unknown> {
     const copy: Record<string, unknown> = {};
-    for (const key of Object.keys(error)) {
+    for (const key of fieldKeysOf(error)) {
       if (SEPARATE_PROPERTIES.has(key) || PROTOTYPE_KEYS.has(key)) continue;
       this.#take(key.length);
       this.#keysLength += key.length;

@@ -124,7 +124,9 @@ function pinoLogger({ level, format, destination }: Output): Logger {
 function written(error: unknown): unknown {
   const { pino } = loadPino();
   try {
-    return pino.stdSerializers.err(error as Error);
+    // pino would miss the two errors of a SuppressedError, which are not enumerable.
+    const isSuppressed = (error as Error | null)?.name === "SuppressedError";
+    return pino.stdSerializers.err(isSuppressed ? errorOf(failureOf(error)) : (error as Error));
   } catch {
     return pino.stdSerializers.err(errorOf(failureOf(error)));
   }

@@ -69,3 +69,12 @@ test("text from users cannot control the terminal or forge a line, also from the
   expect(text.replaceAll("\n", "")).not.toMatch(/[\p{Cc}\u202e]/u);
   expect(text.trimEnd()).not.toMatch(/\n(?! {4})/);
 });
+
+test("a line has both errors of a SuppressedError", () => {
+  const err = Object.defineProperties(new Error("both"), {
+    name: { value: "SuppressedError" },
+    error: { value: new Error("of the disposal") },
+    suppressed: { value: new Error("of the block") },
+  });
+  expect(written((logger) => logger.warn({ err }, "failed"))).toMatch(/the disposal.*the block/s);
+});
