@@ -280,6 +280,16 @@ describe("words", () => {
     expect(pages.filter((path) => markup.test(read(path)))).toEqual([]);
   });
 
+  test("no source or example uses readline, which in Node.js 24 also splits at U+2028 and U+2029", () => {
+    const paths = [...sources, ...tracked("examples/*.ts")];
+    expect(paths.filter((path) => read(path).includes("node:readline"))).toEqual([]);
+  });
+
+  test("files are renamed and removed through util/files.ts, which retries on Windows", () => {
+    const direct = /import \{[^}]*\b(rename|rm)\b[^}]*\} from "node:fs/;
+    expect(sources.filter((path) => direct.test(read(path)))).toEqual([]);
+  });
+
   test("no test is skipped, focused or repeated until it passes", () => {
     const marks =
       /\b(test|it|describe|suite)\.(skip|only|todo|fails)\b|\bretry:\s*\d|\brepeats:\s*\d/;

@@ -8,7 +8,6 @@
  * The SDK reads AWS_REGION and the credentials from the environment, and AWS_ENDPOINT_URL for a
  * store other than Amazon's.
  */
-import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { DeleteObjectCommand, GetObjectCommand, S3Client } from "@aws-sdk/client-s3";
 import { Upload } from "@aws-sdk/lib-storage";
@@ -35,10 +34,20 @@ async function upload({ idempotencyKey, abortSignal }: StepContext, rows: number
   return Key;
 }
 
+/** Splits at newlines only. `readline` also splits at U+2028, which a field may contain. */
+async function* linesOf(input: Readable): AsyncGenerator<string> {
+  let rest = "";
+  for await (const chunk of input.setEncoding("utf8")) {
+    const lines = (rest + (chunk as string)).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
 async function sum({ abortSignal }: StepContext, Key: string) {
   const { Body } = await s3.send(new GetObjectCommand({ Bucket, Key }), { abortSignal });
   let cents = 0;
-  for await (const line of createInterface({ input: Body as Readable })) {
+  for await (const line of linesOf(Body as Readable)) {
     cents += Number.parseInt(line, 10);
   }
   return cents;

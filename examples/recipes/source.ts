@@ -6,7 +6,6 @@
  *   npx tsx examples/recipes/feed.ts
  *   npx tsx examples/recipes/source.ts URL
  */
-import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { defineWorkflow, type StepContext, StepFailedError, WorkflowRuntime } from "raftwork";
 import { loadConfig } from "raftwork/config";
@@ -29,6 +28,16 @@ const handle = defineWorkflow({ name: "handle", version: 1 }, async (ctx, messag
   await ctx.step("process", () => console.log(`handled ${message.text}`));
 });
 
+/** Splits at newlines only. `readline` also splits at U+2028, which JSON may contain. */
+async function* linesOf(input: Readable): AsyncGenerator<string> {
+  let rest = "";
+  for await (const chunk of input.setEncoding("utf8")) {
+    const lines = (rest + (chunk as string)).split("\n");
+    rest = lines.pop() ?? "";
+    yield* lines;
+  }
+}
+
 /** Starts a run for each message, and returns the number of the last one. */
 async function listen(step: StepContext, { url, after }: Cursor): Promise<number> {
   let position = Number(step.lastHeartbeat ?? after);
@@ -37,7 +46,7 @@ async function listen(step: StepContext, { url, after }: Cursor): Promise<number
   if (!response.ok || response.body === null) throw new Error(`feed: status ${response.status}`);
   const input = Readable.fromWeb(response.body);
   try {
-    for await (const line of createInterface({ input })) {
+    for await (const line of linesOf(input)) {
       step.abortSignal.throwIfAborted();
       // A quiet feed sends empty lines, to show that the connection is alive.
       if (line !== "") {

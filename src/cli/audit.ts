@@ -1,10 +1,10 @@
 /** `raftwork audit verify`: checks the chains of audit lines in JSON logs, and names the first line that breaks one. */
 import type { KeyObject } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { createInterface } from "node:readline";
 import { type ChainFields, macOf, readAuditKey } from "../server/access/audit-chain.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { linesOf } from "./lines.ts";
 
 /** Flags of `audit verify`. */
 export interface AuditFlags {
@@ -82,15 +82,13 @@ async function* auditLines(files: readonly string[]): AsyncGenerator<FoundLine> 
     const input = file === "-" ? process.stdin : createReadStream(file);
     let number = 0;
     try {
-      for await (const text of createInterface({ input, crlfDelay: Infinity })) {
+      for await (const text of linesOf(input)) {
         number += 1;
         const fields = auditFields(text);
         if (fields !== null) yield [`${file === "-" ? "stdin" : file}:${number}`, fields];
       }
     } catch (error) {
       throw new CommandError(`Cannot read ${file}: ${(error as Error).message}`, EXIT.usage);
-    } finally {
-      input.destroy();
     }
   }
 }

@@ -20,7 +20,7 @@ export function fileText(bytes: Uint8Array): string {
 export function yamlText(bytes: Uint8Array): string {
   return fileText(bytes)
     .replaceAll(/\r\n?/g, "\n")
-    .replaceAll(/^[ \u00a0-]*\w[\w.-]*:\u00a0*/gm, (key) => key.replaceAll("\u00a0", " "));
+    .replaceAll(/(?<=^|\n)[ \u00a0-]*\w[\w.-]*:\u00a0*/g, (key) => key.replaceAll("\u00a0", " "));
 }
 
 /** Like {@link fileText}. @throws {InvalidArgumentError} with the position of the first invalid byte. */
