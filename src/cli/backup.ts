@@ -1,5 +1,6 @@
 /** `raftwork backup`, `restore` and `check`. */
 import { stat } from "node:fs/promises";
+import { STOP_SIGNALS } from "../runtime/host/closing-signals.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import type { BackupInfo } from "../storage/backup-file.ts";
 import { byteText } from "../util/byte-text.ts";
@@ -17,7 +18,7 @@ export async function backup(file: string, flags: ServerFlags & OutputFlags): Pr
   const client = await ApiClient.open(flags);
   // An abort removes the partial file.
   const stop = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM"]) {
+  for (const signal of STOP_SIGNALS) {
     process.once(signal, () => stop.abort(new CommandError("Interrupted.", EXIT.failed)));
   }
   const info = await saveBackup(checkedPath(file), client.bytes("/backup", stop.signal));

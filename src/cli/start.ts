@@ -8,6 +8,7 @@ import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
 import type { Interceptor } from "../api/interceptors.ts";
 import { readConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { STOP_SIGNALS } from "../runtime/host/closing-signals.ts";
 import { checkOptions } from "../runtime/options.ts";
 import { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import type { ServeOptions } from "../server/access/serve-options.ts";
@@ -18,7 +19,7 @@ import { CommandError, EXIT } from "./command-error.ts";
 import type { ConfigFlags } from "./main.ts";
 import { loadServeOptions } from "./server-options.ts";
 
-/** Opens the node; it stays open until SIGTERM or SIGINT. */
+/** Opens the node; it stays open until a signal asks it to stop. */
 export async function start(module: string, flags: ConfigFlags): Promise<void> {
   const { options, server, warnings } = await readConfig(flags);
   // Log the warnings first: one of them may explain why the node fails to open.
@@ -32,7 +33,7 @@ export async function start(module: string, flags: ConfigFlags): Promise<void> {
     interceptors?: Interceptor[];
   };
   const runtime = await WorkflowRuntime.open({
-    closeOn: ["SIGTERM", "SIGINT"],
+    closeOn: STOP_SIGNALS,
     ...options,
     workflows,
     interceptors,

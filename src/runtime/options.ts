@@ -20,6 +20,7 @@ import { type Duration, parseDuration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
 import { parseSwitch } from "../util/switch-text.ts";
 import { checkLabels } from "../workflow/execution/step-options.ts";
+import type { ClosingSignal } from "./host/closing-signals.ts";
 import { type ExternalLog, withExternalLog } from "./log-option.ts";
 import type { ExecutionOptions } from "./node-core.ts";
 import {
@@ -162,10 +163,10 @@ export interface RuntimeOptions {
   lockTimeout?: Duration | undefined;
   /**
    * Process signals that close the runtime. The process exits at most a second after the runtime has closed, unless your program also
-   * handles the signal; then your handler must end the process. A second signal ends it immediately.
+   * handles the signal; then your handler must end the process. A second signal ends it immediately. Only Windows sends SIGBREAK.
    * @defaultValue none
    */
-  closeOn?: ReadonlyArray<"SIGTERM" | "SIGINT"> | undefined;
+  closeOn?: ReadonlyArray<"SIGTERM" | "SIGINT" | "SIGHUP" | "SIGBREAK"> | undefined;
   /**
    * Where the log, storage and network run. `thread`: in their own thread, so that a function that blocks the main thread causes no
    * election. `inline`: in the main thread, which runs more steps per second and needs no thread file next to a bundle.
@@ -215,7 +216,7 @@ export interface CheckedOptions extends HostChoice {
   readonly isSilent: boolean;
   readonly callTimeoutMs: number;
   readonly lockTimeoutMs: number;
-  readonly closeOn: ReadonlyArray<"SIGTERM" | "SIGINT">;
+  readonly closeOn: readonly ClosingSignal[];
   /** Minimum log level; null if the user's logger decides. */
   readonly logLevel: LogLevel | null;
   readonly logFormat: LogFormat;
@@ -538,13 +539,13 @@ function checkLogger(
   });
 }
 
-function checkSignals(signals: RuntimeOptions["closeOn"]): ReadonlyArray<"SIGTERM" | "SIGINT"> {
+function checkSignals(signals: RuntimeOptions["closeOn"]): readonly ClosingSignal[] {
   const checked = checkArray("closeOn", signals);
   checked.forEach((signal, at) => {
-    if (signal === "SIGTERM" || signal === "SIGINT") return;
+    if (["SIGTERM", "SIGINT", "SIGHUP", "SIGBREAK"].includes(signal)) return;
     throw new InvalidArgumentError({
       field: `closeOn[${at}]`,
-      expected: '"SIGTERM" or "SIGINT"',
+      expected: '"SIGTERM", "SIGINT", "SIGHUP" or "SIGBREAK"',
       found: describeValue(signal),
     });
   });

@@ -4,7 +4,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow, type WorkflowDefinition, WorkflowRuntime } from "../../src/index.ts";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { slowTest } from "../support/suite.ts";
+import { IS_POSIX, slowTest } from "../support/suite.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const QUIET = { logLevel: "error" } as const;
@@ -105,14 +105,18 @@ describe("the process", () => {
     expect({ code, text: text.trim() }).toEqual({ code: 0, text: "open\nclosed" });
   });
 
-  test.each(["SIGTERM", "SIGINT"] as const)("closes on %s when asked to", async (signal) => {
+  const SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGBREAK"] as const;
+  test.each(SIGNALS)("closes on %s when asked to", async (signal) => {
+    // Only Windows has SIGBREAK, and there a process cannot send a signal that another can handle.
+    const canSend = IS_POSIX && signal !== "SIGBREAK";
     const child = start(`
-      const runtime = await WorkflowRuntime.open({ ...options, closeOn: ["SIGTERM", "SIGINT"] });
+      const runtime = await WorkflowRuntime.open({ ...options, closeOn: ${JSON.stringify(SIGNALS)} });
       console.log("open");
       process.on("exit", (code) => console.log("exit", code));
+      if (${!canSend}) process.emit("${signal}");
     `);
     await child.line("open");
-    child.process.kill(signal);
+    if (canSend) child.process.kill(signal);
     const { code, text } = await output(child);
     expect({ code, text: text.trim() }).toEqual({ code: 0, text: "open\nexit 0" });
   });

@@ -13,6 +13,9 @@ export const IS_SLOW: boolean = process.env["RAFTWORK_SLOW"] === "1";
 /** True in `npm run test:full`. */
 export const IS_FULL: boolean = process.env["RAFTWORK_FULL"] === "1";
 
+/** False on Windows. Selects the tests of what only POSIX has: signals between processes, file modes, `sh`. */
+export const IS_POSIX: boolean = process.platform !== "win32";
+
 /** The seed of a random test: `SEED` if it is set, a new one in the full suite, otherwise 1. Put it in the name of the test. */
 export function testSeed(): number {
   const requested = process.env["SEED"];

@@ -6,7 +6,13 @@ import { constants } from "node:os";
 import { RuntimeClosedError } from "../../errors/index.ts";
 
 /** Signals that `closeOn` accepts. */
-export type ClosingSignal = "SIGTERM" | "SIGINT";
+export type ClosingSignal = "SIGTERM" | "SIGINT" | "SIGHUP" | "SIGBREAK";
+
+/** Signals that ask a command to stop. Windows sends SIGBREAK for Ctrl+Break, and SIGHUP when the console closes. */
+export const STOP_SIGNALS: readonly ClosingSignal[] =
+  process.platform === "win32"
+    ? ["SIGTERM", "SIGINT", "SIGHUP", "SIGBREAK"]
+    : ["SIGTERM", "SIGINT"];
 
 /** Grace period after the runtime has closed, in ms, so that code waiting for it can finish its own work. */
 const EXIT_GRACE_MS = 1000;
