@@ -3,7 +3,7 @@ import { defineWorkflow } from "raftwork";
 
 export const ship = defineWorkflow({ name: "ship", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("paid");
-  await ctx.step("weigh", () => 3); // new, without ctx.patched
+  await ctx.step("weigh", () => 3); // new, without ctx.isPatched
   await ctx.step("pack", () => "parcel");
   await ctx.waitForSignal("delivered");
 });

@@ -377,6 +377,16 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    *
    * @example
    * ```ts
+   * if (ctx.isPatched("weigh-parcels")) await ctx.step("weigh", () => order.items.length);
+   * ```
+   */
+  isPatched(id: string): boolean;
+  /**
+   * The asynchronous form of {@link WorkflowContext.isPatched}. Its `await` lets parallel code get ahead, so use `isPatched` for new
+   * markers. Leave an existing marker in its form while runs that have passed it are in progress.
+   *
+   * @example
+   * ```ts
    * if (await ctx.patched("weigh-parcels")) await ctx.step("weigh", () => order.items.length);
    * ```
    */

@@ -41,7 +41,7 @@ export interface SourceRun {
   readonly runNumber: number | null;
   /** Keys of the operations that the run is known to wait for. */
   readonly pending: readonly string[];
-  /** Keys of the operations that have a record in the state: timers, retries and children. They decide what `ctx.patched` returns. */
+  /** Keys of the operations that have a record in the state: timers, retries and children. They decide what a marker returns. */
   readonly recorded: readonly string[];
   /** True if `pending` is complete. Only a node that executes the run knows that. */
   readonly isComplete: boolean;

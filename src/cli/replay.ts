@@ -11,6 +11,7 @@ import { checkStart, feedHistory, openReplay } from "../testing/replay-history.t
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
+import { isPatchKey } from "../workflow/execution/patches.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import { EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
@@ -91,10 +92,13 @@ export async function* replayAll(
 
 async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict> {
   const { executor, mismatches } = replayed;
+  // A leader answers a marker in the same way: with false while the state has an operation that the function has not created.
+  const isOld = (): boolean => run.recorded.some((key) => !executor.operations.isCreated(key));
+  // A recording does not show what its run waits for.
+  if (run.runNumber !== null) replayed.isPatchedAtEnd = () => !isOld();
   try {
     await feedHistory(replayed, run.events);
-    // A leader answers a marker in the same way: with false while the state has an operation that the function has not created.
-    await replayed.runToEnd(() => run.recorded.some((key) => !executor.operations.isCreated(key)));
+    await replayed.runToEnd(isOld);
   } catch (error) {
     return { outcome: "blocked", reason: blockReason(error), location: locationOf(executor) };
   }
@@ -102,8 +106,13 @@ async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict
   if (reason !== null) return { outcome: "diverges", reason, location: locationOf(executor) };
   const [mismatch] = mismatches;
   if (mismatch === undefined) return SAME;
-  const value = `${mismatch.key}${mismatch.path}`;
-  return { ...SAME, outcome: "diverges", reason: `the code computes another value for ${value}` };
+  const { key, path, difference } = mismatch;
+  const value = `the code computes another value for ${key}${path}`;
+  return {
+    ...SAME,
+    outcome: "diverges",
+    reason: isPatchKey(key) ? `${key}: ${difference}` : value,
+  };
 }
 
 function blockReason(error: unknown): string {

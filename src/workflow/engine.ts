@@ -53,7 +53,7 @@ export type {
 } from "./cache/engine-options.ts";
 
 const CHANGED_CODE_FIX =
-  "if the code has changed, guard the change with ctx.patched, or restore the code and register the change as a new version; " +
+  "if the code has changed, guard the change with ctx.isPatched, or restore the code and register the change as a new version; " +
   "or terminate the run; in development, start with an empty data directory";
 
 /** The runs of one group on this node. */
@@ -276,9 +276,9 @@ export class WorkflowEngine implements ExecutorOwner {
       const { executor } = slot;
       slot.progress.elected(slot.run);
       if (executor === null) continue;
-      this.#stepTurn(slot, () => {
-        this.#dispatcher.maybeDispatch(slot, executor);
-      });
+      // The answer to the marker is now for this node to decide and record.
+      if (executor.isGuessing) this.#cachedRuns.replay(slot, executor);
+      else this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
   }
 
@@ -407,6 +407,12 @@ export class WorkflowEngine implements ExecutorOwner {
     return consumedThrough < slot.progress.maybeDispatchedThrough
       ? null
       : !isInOldBranch(slot, key);
+  }
+
+  reordered(executor: RunExecutor, marker: string, name: string): void {
+    const message =
+      "a marker may have changed the order of calls of one name, and given a stored result to another call";
+    this.warned(executor, { message, keys: [marker, name] });
   }
 
   answeredWrongly(executor: RunExecutor): void {

@@ -94,6 +94,29 @@ const CASES: readonly Case[] = [
     stopped: "same",
   },
   {
+    name: "a synchronous marker is added before a sleep in progress",
+    before: sleeps,
+    after: async (ctx) => {
+      await ctx.step("pack", work);
+      if (ctx.isPatched("weigh")) await ctx.step("weigh", work);
+      await ctx.sleep("1d");
+    },
+    expected: "same",
+  },
+  {
+    name: "a synchronous marker is added before a wait without a timeout",
+    before: waits,
+    after: (ctx) => (ctx.isPatched("weigh") ? ctx.step("weigh", work) : waits(ctx)),
+    expected: "diverges: waits for signal:go#0, but the code waits for step:weigh#0",
+    stopped: "same",
+  },
+  {
+    name: "an asynchronous marker lets a call of the same name get ahead",
+    before: (ctx) => Promise.all([ctx.step("pack", work), sleeps(ctx)]),
+    after: (ctx) => Promise.all([ctx.patched("a").then(() => ctx.step("pack", work)), sleeps(ctx)]),
+    expected: "diverges: patch:a: its form may have changed the order of the calls of step:pack",
+  },
+  {
     name: "a variable gets another value",
     before: (ctx) => ctx.replicatedVar("limit", 1).then(() => sleeps(ctx)),
     after: (ctx) => ctx.replicatedVar("limit", 2).then(() => sleeps(ctx)),
@@ -161,8 +184,8 @@ beforeAll(async () => {
     const all = await Promise.all(own.map((run) => runtime.getRun(run.workflowId).describe()));
     return all.flatMap((run) => run.pendingOperations.filter((one) => one.nextAttemptAt)).length;
   };
-  // Seven cases sleep; "busy" has three timers, and its child and the delayed run have one each.
-  await vi.waitFor(async () => expect(await timers()).toBe(12), EVENTUALLY);
+  // Nine cases sleep; "busy" has three timers, and its child and the delayed run have one each.
+  await vi.waitFor(async () => expect(await timers()).toBe(14), EVENTUALLY);
   stepCallsOfNode = stepCalls;
   lengthsBefore = await historyLengths(runtime);
   const { url } = await serve(runtime, { port: 0 });

@@ -156,3 +156,86 @@ test("removing a marker changes neither the branch nor the time", async () => {
   const recorded = await recordHistory(run.history());
   expect((await replayHistory(orderOf(false), recorded)).mismatches).toEqual([]);
 });
+
+describe.each([1, 2, 3, 4])("with a synchronous marker, SEED=%d", (seed) => {
+  const replay = seed % 2 === 0 ? "always" : "onEviction";
+
+  test("followers take the new branch when signals overtake its record", async () => {
+    const workflow = workflowOf(async (ctx) => {
+      let signals = 0;
+      ctx.onSignal("tick", () => void (signals += 1));
+      await ctx.condition(() => signals > 0);
+      const branch = ctx.isPatched("a") && ctx.isPatched("b") ? "new" : "old";
+      const seen = signals;
+      const stored = await ctx.step("same", () => [branch, seen], { runOn: "others" });
+      await ctx.sleep("1m");
+      return [stored, [branch, seen], signals];
+    });
+    await using cluster = await TestCluster.open({ workflows: [workflow], seed, replay });
+    const blocked: unknown[] = [];
+    cluster.events.on("runBlocked", (event) => blocked.push(event));
+    const run = await cluster.startWorkflow(workflow);
+    await Promise.all(Array.from({ length: 8 }, () => run.signal("tick")));
+    await cluster.sleep("5s");
+    await cluster.kill("leader");
+    expect(await run.waitForCompletion()).toEqual([["new", 1], ["new", 1], 8]);
+    expect(blocked).toEqual([]);
+  });
+
+  test("a worker that guessed runs no step for a leader with the old code, and answers no query", async () => {
+    const labelOf = (isNew: boolean) =>
+      workflowOf(async (ctx) => {
+        const branch = isNew && ctx.isPatched("a") ? "new" : "old";
+        const label = await ctx.step("label", () => branch, { runOn: "others" });
+        const later = isNew && ctx.isPatched("b") ? "new" : "old";
+        ctx.onQuery("branches", () => [label, later]);
+        await ctx.waitForSignal("end");
+      });
+    await using cluster = await TestCluster.open({ workflows: [labelOf(false)], seed, replay });
+    const leader = await cluster.leader();
+    for (const node of cluster.nodeIds) {
+      if (node !== leader) await cluster.restart(node, { workflows: [labelOf(true)] });
+    }
+    const run = await cluster.startWorkflow("w");
+    await cluster.sleep("5s");
+    expect(await run.query("branches")).toEqual(["old", "old"]);
+    await cluster.kill(leader);
+    expect(await run.query("branches")).toEqual(["old", "new"]);
+  });
+
+  test("every run keeps one branch while old and new code lead in turn", async () => {
+    const seen = new Map<string, Set<string>>();
+    const orderOf = (isNew: boolean) =>
+      workflowOf(async (ctx) => {
+        ctx.onSignal("tick", () => {});
+        await ctx.sleep("1s");
+        const branch = isNew && ctx.isPatched("a") ? "new" : "old";
+        const note = (): void => {
+          seen.set(ctx.workflowId, (seen.get(ctx.workflowId) ?? new Set<string>()).add(branch));
+        };
+        await ctx.step(branch, note, { semantics: "atMostOnce" }).catch(() => {});
+        await ctx.sleep("2s");
+        await ctx.step("last", note);
+        return branch;
+      });
+    await using cluster = await TestCluster.open({ workflows: [orderOf(false)], seed, replay });
+    const runs = [];
+    for (const isNew of [true, false, true, true, false, true]) {
+      for (let count = 0; count < 6; count += 1) {
+        runs.push(await cluster.startWorkflow("w"));
+        await runs
+          .at(-4)
+          ?.signal("tick")
+          .catch(() => {});
+        await cluster.sleep(250 + seed);
+      }
+      await cluster.restart("leader", { workflows: [orderOf(isNew)], downtime: "1s" });
+    }
+    await cluster.restart({ workflows: [orderOf(true)] });
+    const branches = await Promise.all(runs.map((run) => run.waitForCompletion()));
+    expect(runs.map(({ workflowId }) => [...(seen.get(workflowId) ?? [])])).toEqual(
+      branches.map((branch) => [branch]),
+    );
+    expect(new Set(branches).size).toBe(2);
+  });
+});

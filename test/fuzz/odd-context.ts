@@ -115,7 +115,7 @@ export const oddContextCall: fc.Arbitrary<OddContextCall> = fc.oneof(
   made("step: a chunk of a stream", [name, odd], (ctx, [stream, chunk]) =>
     ctx["step"]?.("odd", (step: StepContext) => step.stream(stream as string).write(chunk), ONCE),
   ),
-  ...["promise", "patched", "runChild", "startChild", "saga"].map((later) =>
+  ...["promise", "isPatched", "patched", "runChild", "startChild", "saga"].map((later) =>
     made(later, [odd, odd], (ctx, args) => ctx[later]?.(...args)),
   ),
 );

@@ -223,6 +223,7 @@ export const shipment = defineWorkflow(
     // @ts-expect-error wrong input
     if (n > 100) return ctx.continueAsNew({ id: 5 });
     if (await ctx.patched("fraud-check")) await ctx.step("fraud", () => true);
+    if (ctx.isPatched("limit-check")) await ctx.step("limit", () => true);
     return { paymentId: "p", at: d?.at ?? new Date(ctx.now()) };
   },
 );

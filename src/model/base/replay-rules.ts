@@ -56,6 +56,8 @@ const RULE_VERSIONS = {
 
   /** Outcomes record where their calls came from, and a failure records its operations, so that a fork need not guess. */
   recordsCalls: 3,
+  /** Every leader records the start of a compensation, so a marker that is added later can tell whether a saga is being undone. */
+  recordsCompensationStarts: 3,
 } as const;
 
 /** The rules of one version, by name. */

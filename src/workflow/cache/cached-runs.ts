@@ -282,12 +282,15 @@ export class CachedRuns {
 
   #isAnchored(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
+    if (slot.executor?.isGuessing === true) return false;
     return isAnchored(slot, { now: log.machineTimeNow(), runs });
   }
 
-  /** True if the run is anchored, apart from steps that wait for a worker. */
+  /** True if the run is anchored, apart from steps that wait for a worker, or waits for the record of a marker, which may never come. */
   #mayEvict(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
+    if (slot.executor?.isGuessing === true)
+      return slot.closures === 0 && slot.executor.state === "idle";
     return isAnchored(slot, { now: log.machineTimeNow(), runs, isOnlyQueued: this.#isOnlyQueued });
   }
 

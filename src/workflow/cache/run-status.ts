@@ -103,6 +103,8 @@ export class RunStatusReader {
   /** Returns the keys of a run's pending operations, if it is cached; otherwise those of its steps in the leader's backlog. */
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);
+    // A guess shows nothing; the caller still has the operations in the state.
+    if (slot?.executor?.isGuessing === true) return [];
     const pending: Iterable<{ key: string }> = slot?.executor?.pending() ?? evictedStepsOf(slot);
     return Array.from(pending, ({ key }) => key);
   }
@@ -156,8 +158,8 @@ export type QueryResult<T> =
   | { readonly type: "answered"; readonly answer: T }
   /** The run has ended meanwhile, or the state was replaced: look it up again. */
   | { readonly type: "moved" }
-  /** This node cannot run it: its definition is missing (null), or it is blocked. */
-  | { readonly type: "unable"; readonly blockedBy: Error | null };
+  /** This node cannot run it: its definition is missing (null), it is blocked, or it has guessed a marker. */
+  | { readonly type: "unable"; readonly blockedBy: Error | null; readonly isGuessing?: true };
 
 interface RunQueryOptions<T> {
   readonly slots: RunSlots;
@@ -188,6 +190,7 @@ export async function queryRun<T>(
       else if (executor.blockedBy !== null) {
         resolve({ type: "unable", blockedBy: executor.blockedBy });
       } else if (isBehind(slot, through)) wait();
+      else if (executor.isGuessing) resolve({ type: "unable", blockedBy: null, isGuessing: true });
       else {
         try {
           resolve({ type: "answered", answer: question(executor) });

@@ -75,6 +75,8 @@ type OwnAnswer = Exclude<QueryResult<Uint8Array>, { readonly type: "moved" }>;
 
 /** Retry delay in ms for a run that is about to continue as new, which usually takes less. */
 const NEXT_RUN_MS = 2;
+/** Retry delay in ms for a run whose marker no leader has answered. */
+const NEXT_LEADER_MS = 50;
 
 /** Queries to the runs of one group. */
 export class QueryCalls {
@@ -154,10 +156,16 @@ export class QueryCalls {
 
   /** Queries a run that is known here, on any node that can answer. */
   async queryRun(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
+    const { scheduler } = this.#options;
+    const until = scheduler.now() + timeoutMs;
     const own = await this.#query(run, question);
     if (own.type === "answered") return own.answer;
     const others = await this.#others.query(run, question, timeoutMs);
     if (others.type === "answered") return others.answer;
+    if (own.isGuessing === true && scheduler.now() < until && !this.#isClosed) {
+      await new Promise<void>((resolve) => scheduler.setTimeout(resolve, NEXT_LEADER_MS));
+      return this.queryRun(run, question, until - scheduler.now());
+    }
     const { workflowId, workflowName, workflowVersion } = run;
     const cause = own.blockedBy ?? others.failure;
     if (cause !== null) {

@@ -193,6 +193,8 @@ export class ReplayedRun implements ExecutorOwner {
   readonly executor: RunExecutor;
   /** Values that differ from the committed ones, if `settings` enables the comparison. */
   readonly mismatches: DeterminismMismatch[] = [];
+  /** False unless the run goes on after the events that are fed. */
+  isPatchedAtEnd = (): boolean => false;
   readonly #scheduler: Scheduler;
   readonly #turns: TurnQueue;
   readonly #delays = new Set<TimerHandle>();
@@ -277,6 +279,11 @@ export class ReplayedRun implements ExecutorOwner {
 
   mismatched(_executor: RunExecutor, mismatch: DeterminismMismatch): void {
     this.mismatches.push(mismatch);
+  }
+
+  reordered(_executor: RunExecutor, key: string, name: string): void {
+    const difference = `its form may have changed the order of the calls of ${name}`;
+    this.mismatches.push({ key, path: "", difference });
   }
 
   warned(): void {}

@@ -78,6 +78,10 @@ export interface ExecutorOwner {
    * event, and so has passed the marker's place.
    */
   decidePatch?(executor: RunExecutor, key: string): boolean | null;
+  /** Answers `ctx.isPatched` after the last event, for an owner that gets no more. Otherwise the function guesses. */
+  readonly isPatchedAtEnd?: () => boolean;
+  /** The form of a marker may have changed the order of the calls with this counter, such as `step:label`. */
+  reordered(executor: RunExecutor, marker: string, name: string): void;
   /** The history contradicts the answer that a marker got here. The owner may replace the executor; otherwise the run is blocked. */
   answeredWrongly?(executor: RunExecutor): void;
   /** Calls back after `delayMs`, as a macrotask. */

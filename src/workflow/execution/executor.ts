@@ -37,6 +37,7 @@ import {
 } from "./executor-owner.ts";
 import type { ForkMemory } from "./fork-memory.ts";
 import { FunctionExecution, type RunMetadata } from "./function-execution.ts";
+import type { MarkerOrder } from "./marker-order.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
 import { Patches } from "./patches.ts";
@@ -86,6 +87,10 @@ export class RunExecutor implements TurnTaker {
   #evaluated: EvaluatedCondition | null = null;
   /** The outcome, kept by a fork, that is delivered in the next turn. */
   #kept: RunEvent | null = null;
+  /** Null until the function reaches a marker. */
+  markerOrder: MarkerOrder | null = null;
+  /** Number of sagas that have not completed or been undone. */
+  openSagas = 0;
   /** Null unless the run is a fork with an inheritance. */
   fork: ForkMemory | null = null;
   /** No more events will be fed: see `runToEnd`. */
@@ -193,6 +198,11 @@ export class RunExecutor implements TurnTaker {
     return this.#patches !== null && this.#patches.unrecorded.size > 0;
   }
 
+  /** True while the function of this follower acts on its guess of a marker. Nothing of it may show outside. */
+  get isGuessing(): boolean {
+    return this.#patches !== null && this.#patches.guesses.size > 0;
+  }
+
   /** Why the run is blocked; null if it is not. */
   get blockedBy(): Error | null {
     return this.#blockedBy;
@@ -290,7 +300,8 @@ export class RunExecutor implements TurnTaker {
     if (this.#state === "closed") return;
     // A function that has not consumed all events may still end differently.
     const hasSeenAll = last !== undefined && this.consumedThrough >= last.seq - 1;
-    if (hasSeenAll && !this.#halted) this.#inspector.verifyEnding(this.ending, last);
+    if (hasSeenAll && !this.#halted && !this.isGuessing)
+      this.#inspector.verifyEnding(this.ending, last);
     this.#closedStatus = status;
     this.#halt("closed");
   }
@@ -354,8 +365,10 @@ export class RunExecutor implements TurnTaker {
     }
     const taken = this.operations.takeCreated();
     const created = this.consumedThrough > this.#cancelSeq ? taken : this.#aroundCancel(taken);
-    const released = this.operations.takeReleased();
-    const stopped = this.operations.takeStopped();
+    // A guess must not abort the attempts of a worker: they are reported once it is confirmed.
+    const isGuessing = this.#patches !== null && this.isGuessing;
+    const released = isGuessing ? [] : this.operations.takeReleased();
+    const stopped = isGuessing ? [] : this.operations.takeStopped();
     this.#owner.drained(this, { created, released, stopped });
     if (this.#queue.length > 0) this.#wake();
   }

@@ -1,26 +1,31 @@
 /**
- * Patches answers `ctx.patched`: whether a run takes the branch that was added to the code later.
+ * Patches answers `ctx.isPatched` and `ctx.patched`: whether a run takes the branch that was added to the code later.
  *
  * Invariants: a run has one answer per marker, in all scopes, and the history determines it: an event `patch:id` records it, and without
- * one it is false. Under replay rules 2 a marker is answered before any further event is consumed, so it changes nothing in a run's past.
- * Its record may follow other events, and is looked up ahead. A node that has answered false and then gets such a record replays the run.
+ * one it is false. The leader dispatches nothing between an answer and its record. `isPatched` answers at once, and `patched`, under the
+ * rule `answersMarkersFirst`, before any further event is consumed, so a marker changes nothing in a run's past. Its record may follow
+ * other events, and is looked up ahead. A node whose answer the history contradicts replays the run.
  *
  * The record also names an operation that followed the marker. Code that does not ask for the marker must have created it: then the marker
  * has been removed. Otherwise the code is older than the marker.
  */
 
+import { ContextMisuseError } from "../../errors/index.ts";
 import { operationKey } from "../../model/base/operation-key.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { ExecutorOwner } from "./executor-owner.ts";
+import { MarkerOrder } from "./marker-order.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 
 const PREFIX = "patch:";
 
-/** The value of a record. An object means true. */
-export type Answer = boolean | { readonly next: string };
+/** The value of a record. An object means true. `next` is empty if no operation followed; `isSync` is set by `ctx.isPatched`. */
+export type Answer = boolean | { readonly next: string; readonly isSync?: true };
+
+const SYNC_TRUE = { next: "", isSync: true } as const;
 
 /** True for the keys of markers. */
 export function isPatchKey(key: string): boolean {
@@ -32,8 +37,10 @@ export class Patches {
   readonly #executor: RunExecutor;
   readonly #owner: ExecutorOwner;
   /** By key. */
-  readonly #answers = new Map<string, boolean>();
+  readonly #answers = new Map<string, Answer>();
   readonly #open = new Map<string, Operation>();
+  /** Keys of the markers that this follower has taken for true before the leader's record. */
+  readonly guesses: Set<string> = new Set();
   /** The records of answers that this node has given as the leader, until they are consumed. */
   readonly unrecorded: Set<Operation> = new Set();
   /** Key of the operation that the function created last, apart from markers. */
@@ -49,55 +56,63 @@ export class Patches {
     return this.#open.size > 0;
   }
 
+  /** `ctx.isPatched`. */
+  isPatched(id: string): boolean {
+    const key = operationKey("", { kind: "patch", name: id, count: null });
+    if (this.#open.has(key)) {
+      const where = `while ctx.patched() waits for the marker ${JSON.stringify(id)}`;
+      this.#executor.block(new ContextMisuseError({ call: "ctx.isPatched()", where }));
+      return false;
+    }
+    const answer = this.#answers.get(key) ?? this.#recordAhead(key) ?? this.#decideNow(key, id);
+    this.#answers.set(key, answer);
+    if (answer !== false) this.#order.passes("asked", isSync(answer) ? null : key);
+    return answer !== false;
+  }
+
   /** `ctx.patched`. */
-  isPatched(id: string): Promise<boolean> {
+  patched(id: string): Promise<boolean> {
     const executor = this.#executor;
     const key = operationKey("", { kind: "patch", name: id, count: null });
+    this.#order.passes("waiting", null);
     const known = this.#answers.get(key);
-    if (known !== undefined) return executor.trackListeners(Promise.resolve(known));
+    if (known !== undefined) {
+      queueMicrotask(() => this.#resume(key, known));
+      return executor.trackListeners(Promise.resolve(known !== false));
+    }
     const request = this.#open.get(key);
     if (request !== undefined) return request.promise as Promise<boolean>;
     const operation = this.#create({
       key,
       name: id,
       work: { type: executor.call.rules.answersMarkersFirst ? "marker" : "loggedMarker" },
-      hooks: { map: (isPatched) => this.#answer(key, isPatched === true) },
+      hooks: { map: (answer) => this.#resume(key, answer as Answer) },
     });
     this.#open.set(key, operation);
     return operation.promise as Promise<boolean>;
   }
 
-  /** Answers the first open marker instead of delivering `head`, the next event. Returns false if there is none, or it has to wait. */
+  /** Uses a turn for the markers instead of delivering `head`, the next event. Returns false if they need none, or have to wait. */
   answerBefore(head: RunEvent | undefined): boolean {
     const executor = this.#executor;
+    const headKey = head?.command.type === "Checkpoint" ? head.command.key : "";
+    const isRecord = isPatchKey(headKey);
+    if (this.guesses.size > 0 && head !== undefined && !isRecord && !this.#confirm()) return true;
     const [marker] = this.#open.values();
     if (marker === undefined || !executor.call.rules.answersMarkersFirst) return false;
     const { key, name } = marker;
-    const record = executor.findAhead(
-      ({ command }) => command.type === "Checkpoint" && command.key === key,
-    );
-    if (record?.type === "Checkpoint") {
-      return this.#resolve(marker, answerOf(key, record.outcome) !== false);
-    }
-    // The leader records the answers of one turn together, so this one may be next.
-    if (head?.command.type === "Checkpoint" && isPatchKey(head.command.key)) return false;
-    const isPast = executor.findAhead((one) => this.#isOfOldBranch(one)) !== undefined;
-    const decided = isPast ? null : (this.#owner.decidePatch?.(executor, key) ?? null);
+    const recorded = this.#recordAhead(key);
+    if (recorded !== undefined) return this.#resolve(marker, recorded);
+    // The leader records the answers of one turn together, in order, so this one may be next.
+    if (isRecord && !this.#open.has(headKey)) return false;
+    const decided = this.#decide(key);
     if (decided === null) return head !== undefined && this.#resolve(marker, false);
     this.#resolve(marker, decided);
     const before = this.#newestKey();
-    const decide = (): Outcome => {
+    this.#record(key, name, () => {
       const next = this.#newestKey();
-      const answer: Answer = decided && next !== null && next !== before ? { next } : decided;
-      return {
-        type: "value",
-        payload: encodePayload(answer, { field: key, limitBytes: Infinity }),
-      };
-    };
-    const map = (): boolean => this.unrecorded.delete(recording);
-    const work = { type: "markerRecord", decide } as const;
-    const recording = this.#create({ key, name, work, hooks: { map } });
-    this.unrecorded.add(recording);
+      return decided && next !== null && next !== before ? { next } : decided;
+    });
     return true;
   }
 
@@ -105,21 +120,78 @@ export class Patches {
   learn(key: string, outcome: Outcome): string | null {
     const executor = this.#executor;
     const answer = answerOf(key, outcome);
-    const input = this.#answers.get(key);
-    const isPatched = this.#answer(key, answer !== false);
-    if (!executor.call.rules.answersMarkersFirst) return null;
+    const given = this.#answers.get(key);
+    const isGuess = this.guesses.delete(key);
+    const isPatched = this.#answer(key, answer) !== false;
+    if (!executor.call.rules.answersMarkersFirst && !isGuess && !isSync(answer)) return null;
     if (isPatched !== (answer !== false)) {
       this.#owner.answeredWrongly?.(executor);
       return key;
     }
-    if (input !== undefined || this.isOpen || typeof answer === "boolean") return null;
-    return executor.operations.isCreated(answer.next) ? null : answer.next;
+    if (given !== undefined || this.isOpen || typeof answer === "boolean") return null;
+    return answer.next === "" || executor.operations.isCreated(answer.next) ? null : answer.next;
   }
 
   /** Answers the first open marker with false, because the history continues on the old branch. Returns false if none is open. */
   takeOldBranch(): boolean {
     const [marker] = this.#open.values();
     return marker !== undefined && this.#resolve(marker, false);
+  }
+
+  /** Answers a synchronous marker that has no record. */
+  #decideNow(key: string, name: string): Answer {
+    const executor = this.#executor;
+    const decided = this.#decide(key);
+    if (decided !== null) {
+      this.#record(key, name, () => {
+        // Later calls of the turn may come from parallel code, which the old code has too.
+        const keys = Array.from(executor.pending(), (one) => one.key);
+        const after = keys.slice(keys.indexOf(key) + 1);
+        const next = after.find((one) => executor.operations.root.hasMade(one)) ?? "";
+        return decided && { ...SYNC_TRUE, next };
+      });
+      return decided && SYNC_TRUE;
+    }
+    if (executor.findAhead(() => true) !== undefined) return false;
+    if (this.#owner.isPatchedAtEnd !== undefined) return this.#owner.isPatchedAtEnd() && SYNC_TRUE;
+    this.guesses.add(key);
+    return SYNC_TRUE;
+  }
+
+  /** Called before an event is consumed. Returns false, and has the run replayed, if a guess has no record that confirms it. */
+  #confirm(): boolean {
+    for (const key of this.guesses) {
+      if ((this.#recordAhead(key) ?? false) !== false) continue;
+      this.#owner.answeredWrongly?.(this.#executor);
+      return false;
+    }
+    this.guesses.clear();
+    return true;
+  }
+
+  #recordAhead(key: string): Answer | undefined {
+    const record = this.#executor.findAhead(
+      ({ command }) => command.type === "Checkpoint" && command.key === key,
+    );
+    return record?.type === "Checkpoint" ? answerOf(key, record.outcome) : undefined;
+  }
+
+  /** Returns the answer that this node gives as the leader; null if it is not for this node to decide. */
+  #decide(key: string): boolean | null {
+    const isPast = this.#executor.findAhead((one) => this.#isOfOldBranch(one)) !== undefined;
+    return isPast ? null : (this.#owner.decidePatch?.(this.#executor, key) ?? null);
+  }
+
+  /** Creates the operation that records the leader's answer. `answer` is called after the turn. */
+  #record(key: string, name: string, answer: () => Answer): void {
+    const decide = (): Outcome => ({
+      type: "value",
+      payload: encodePayload(answer(), { field: key, limitBytes: Infinity }),
+    });
+    const map = (): boolean => this.unrecorded.delete(record);
+    const work = { type: "markerRecord", decide } as const;
+    const record = this.#create({ key, name, work, hooks: { map } });
+    this.unrecorded.add(record);
   }
 
   /** True for an event of an operation that the function has not created. The run's own timers have keys that start with `$`. */
@@ -130,10 +202,24 @@ export class Patches {
     return !operations.isCreated(command.key) && fork?.isKept(event, command.key) !== true;
   }
 
-  #resolve(marker: Operation, isPatched: boolean): true {
+  #resolve(marker: Operation, answer: Answer): true {
     this.#executor.operations.release(marker);
-    marker.resolve(this.#answer(marker.key, isPatched));
+    marker.resolve(this.#resume(marker.key, answer));
     return true;
+  }
+
+  /** Returns the result of `ctx.patched`, with which the function is about to continue. */
+  #resume(key: string, given: Answer): boolean {
+    const answer = this.#answer(key, given);
+    this.#order.passes("resumed", answer === false || isSync(answer) ? key : null);
+    return answer !== false;
+  }
+
+  get #order(): MarkerOrder {
+    const executor = this.#executor;
+    return (executor.markerOrder ??= new MarkerOrder(executor, (marker, name) => {
+      this.#owner.reordered(executor, marker, name);
+    }));
   }
 
   #create(options: Omit<OperationOptions, "scope" | "calledAt">): Operation {
@@ -152,12 +238,16 @@ export class Patches {
   }
 
   /** The first answer holds. */
-  #answer(key: string, isPatched: boolean): boolean {
+  #answer(key: string, given: Answer): Answer {
     this.#open.delete(key);
-    const answer = this.#answers.get(key) ?? isPatched;
+    const answer = this.#answers.get(key) ?? given;
     this.#answers.set(key, answer);
     return answer;
   }
+}
+
+function isSync(answer: Answer): boolean {
+  return typeof answer === "object" && answer.isSync === true;
 }
 
 /** Decodes the record of a marker. */

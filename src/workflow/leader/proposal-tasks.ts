@@ -71,10 +71,14 @@ abstract class SimpleTask implements Task {
 
 /**
  * Returns true if the state has an operation that the function has not created: code without the patch marker created it, right after this
- * point.
+ * point. Also true if such code may have started a compensation here without a record.
  */
-export function isInOldBranch({ run, executor }: RunSlot, marker: string): boolean {
+export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
   if (executor?.fork?.staysUnpatched(marker) === true) return true;
+  if (executor?.openSagas && !executor.call.rules.recordsCompensationStarts) {
+    const seq = executor.consumedThrough;
+    if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
+  }
   for (const { key } of run.pendingOperations()) {
     if (executor?.fork?.holds(key) === true) continue;
     // The run's own timers have keys that no operation can have.

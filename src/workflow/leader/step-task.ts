@@ -369,6 +369,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const isNew = known === undefined && !this.#mayHaveStarted && !this.#isMarkedNotStarted;
     if (this.#recordedAttempt !== null) this.#becomeRunning(this.#recordedAttempt);
     else if (this.#newest !== null) this.#becomeRecordingStart(this.#newest + 1, false);
+    // A marker in newer code must find that the saga is being undone.
+    else if (isNew && this.operation.scope.saga?.isLeft) this.#becomeRecordingStart(1, false);
     // Most steps have no earlier attempt to recover, and their start needs no record.
     else if (isNew && !this.#work.settings.isAtMostOnce) this.#becomeRunning(1);
     else this.#continueWith(firstAttempt(this.#earlierAttempts(known)));

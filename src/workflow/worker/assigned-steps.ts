@@ -337,7 +337,7 @@ export class AssignedSteps {
     if (attempt.leader.term < this.#term || attempt.isLate) attempt.refuse("late");
     else if (newest >= number) attempt.refuse("over");
     else if (this.#options.slotOf(workflowId) !== slot) attempt.refuse("over");
-    else if (operation?.isHeld?.() === true) attempt.refuse("unable");
+    else if (executor?.isGuessing || operation?.isHeld?.() === true) attempt.refuse("unable");
     else if (operation?.work.type !== "step" || operation.isSettled) attempt.refuse("unable");
     else if (!mayStartAttempt(operation, number)) attempt.refuse("over");
     else {

@@ -250,10 +250,16 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return rejectOther(this.#calls, promiseId, error);
   }
 
+  isPatched(id: string): boolean {
+    this.#executor.enter("ctx.isPatched()");
+    assertWellFormed(id, "ctx.isPatched: id");
+    return this.#executor.patches.isPatched(id);
+  }
+
   patched(id: string): Promise<boolean> {
     this.#executor.enter("ctx.patched()");
     assertWellFormed(id, "ctx.patched: id");
-    return this.#executor.patches.isPatched(id);
+    return this.#executor.patches.patched(id);
   }
 
   setAttributes(changes: AttributeChanges): Promise<void> {

@@ -172,6 +172,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
   const saga = new SagaRun(name, outer, rules);
   const runOrUndo = async (scope: Scope): Promise<T> => {
     const cleanUp = rules.waitsForCleanUp ? new SagaCleanUp(executor, scope) : null;
+    executor.openSagas += 1;
     try {
       if (cleanUp === null) return await run(scope, saga);
       const result = await Promise.race([run(scope, saga), cleanUp.interrupted]);
@@ -184,6 +185,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
       await saga.undo(new ScopeOperations(executor, scope), error);
       throw error;
     } finally {
+      executor.openSagas -= 1;
       cleanUp?.close();
     }
   };

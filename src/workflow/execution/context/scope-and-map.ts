@@ -90,6 +90,7 @@ export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise
 
 async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCall<T>): Promise<T> {
   const { name, isShielded, timeoutMs, abortSignal, afterFailure } = call;
+  executor.markerOrder?.counted(parent, countedAs("scope", name));
   const number = parent.count(countedAs("scope", name));
   if (parent.cancelledBy !== null && !isShielded) throw parent.cancelledBy;
   if (abortSignal?.aborted === true) throw abortedBy(name, abortSignal);
@@ -177,6 +178,7 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
   const { executor, scope: parent } = calls;
   if (executor.isDropped) return NEVER;
   const { name, items, concurrency } = call;
+  executor.markerOrder?.counted(parent, countedAs("scope", name));
   const reserved = parent.reserve(countedAs("scope", name), items.length);
   if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
   if (items.length === 0) return Promise.resolve([]);

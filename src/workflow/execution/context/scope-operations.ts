@@ -26,6 +26,7 @@ export class ScopeOperations {
   /** Creates the next operation of the counter `base`, such as `step:charge`. */
   create(base: string, { name, work, hooks }: CallOptions): Operation {
     const { scope, executor } = this;
+    executor.markerOrder?.counted(scope, base);
     const key = `${scope.path}${base}#${scope.count(base)}`;
     return executor.create({ key, name, scope, work, calledAt: executor.now, hooks });
   }
