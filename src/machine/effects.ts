@@ -213,11 +213,11 @@ export type Effect =
  *
  * A start with a signal or a debounce has two more outcomes. `closing`: the run is about to end, and the start may be retried.
  * `historyLimit`: the signal would have made the run's history too large. A fork can also be `notFound`: its source run is no longer
- * retained.
+ * retained. Or it is `stale`: a run that its plan depends on has changed, and the caller plans it again with the same request id.
  */
 export interface StartResult {
   readonly type: "start";
-  readonly outcome: StartOutcome | "closing" | "historyLimit" | "notFound";
+  readonly outcome: StartOutcome | "closing" | "historyLimit" | "notFound" | "stale";
   /** The run that was started or found. */
   readonly runNumber: number;
   /** Workflow id of that run, if it was found by its debounce key. */

@@ -33,11 +33,12 @@ import { findRun, type RunView, readHead } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
 import { startRun } from "./starts.ts";
 
-/** Starts a fork. A repeated request gets its first outcome. */
+/** Starts a fork. A repeated request gets its first outcome, unless its plan was stale. */
 export function applyFork(command: RunFork, changes: BatchChanges): CommandResult {
   const { start } = command;
   const first = requestResult(start, changes);
-  if (first !== undefined) return first;
+  if (first?.type === "start" && first.outcome === "stale") forgetRequest(start, changes);
+  else if (first !== undefined) return first;
   const result = forkOrRefuse(command, changes);
   const { outcome, runNumber } = result;
   const { machineTime } = changes;
@@ -58,6 +59,10 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   }
   if (forkedFrom.inherited?.isFirst === true && source.forkedTo?.workflowId === workflowId)
     return startResult({ outcome: "alreadyRunning", runNumber: source.forkedTo.runNumber }, null);
+  const hasChanged = (read: RunName): boolean =>
+    (findRun(changes, read.workflowId, null)?.runNumber ?? 0) !== read.runNumber;
+  if (command.relatives?.some(hasChanged))
+    return startResult({ outcome: "stale", runNumber }, null);
   const run = startFork(command, { source, newest, head: { runNumber, runsKept } }, changes);
   const { parent, scheduledTime } = command.start;
   const isScheduled = scheduledTime !== undefined && workflowId === source.workflowId;

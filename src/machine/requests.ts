@@ -133,13 +133,13 @@ export function requestResult(command: RequestName, source: RunSource): CommandR
   const { kind, outcome, runNumber, status, workflowId: foundId } = known;
   if (kind !== REQUEST_KINDS[command.type]) return OTHER_REQUEST;
   if (kind !== "start") {
-    return isStartOutcome(outcome)
+    return isStartOutcome(outcome) || outcome === "stale"
       ? OTHER_REQUEST
       : { type: "call", kind, outcome, runNumber, status };
   }
   // These outcomes come from the start's signal, or from a fork.
   const isRefused = outcome === "historyLimit" || outcome === "closing" || outcome === "notFound";
-  if (!isStartOutcome(outcome) && !isRefused) return OTHER_REQUEST;
+  if (!isStartOutcome(outcome) && !isRefused && outcome !== "stale") return OTHER_REQUEST;
   // The run may have been deleted since; the outcome stays the same.
   const run = findRun(source, foundId ?? workflowId, runNumber) ?? null;
   const result = startResult({ outcome, runNumber }, run);

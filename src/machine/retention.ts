@@ -288,12 +288,14 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
   const run = nameOf(command);
   const record = endedRecord(command, changes);
   if (record !== undefined) {
-    const { onlyMarks = false } = command;
+    const { onlyMarks = false, unmarks = false, isDecided = false } = command;
     const found = findRun(changes, run.workflowId, run.runNumber);
-    const isAccepted = record.retentionMs === DELETED_RETENTION_MS && !onlyMarks;
+    const hasStarted = record.retentionMs === DELETED_RETENTION_MS && !onlyMarks;
+    const isAccepted = hasStarted || isDecided || unmarks;
     if (!isAccepted && found && isNeededByFork(found, onlyMarks, changes)) return NOT_REACHED;
-    if (onlyMarks) {
-      const flags = record.flags | RUN_FLAGS.deleting;
+    if (onlyMarks || unmarks) {
+      const { deleting } = RUN_FLAGS;
+      const flags = unmarks ? record.flags & ~deleting : record.flags | deleting;
       changes.putReadable(runKey(run), encodeRunRecord({ ...record, flags }));
       return APPLIED;
     }

@@ -9,7 +9,7 @@ import { raftwork } from "../gen/raftwork.js";
 import { BRIEF, UNTIL_SAVED } from "../util/slab.ts";
 import type { RunStatusName } from "./base/names.ts";
 import { type Command, decodeCommand, type Failure, type QueueEntry } from "./commands/command.ts";
-import type { CallOutcome, RequestKind, StartOutcome } from "./commands/command-choices.ts";
+import type { RequestKind, RequestOutcome } from "./commands/command-choices.ts";
 import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./commands/command-choices.ts";
 import { failureFromWire, failureToWire } from "./commands/failure-wire.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./commands/queue-commands.ts";
@@ -98,7 +98,7 @@ export interface RequestRecord {
   /** When it was applied, in ms of machine time. */
   readonly machineTime: number;
   readonly kind: RequestKind;
-  readonly outcome: StartOutcome | CallOutcome;
+  readonly outcome: RequestOutcome;
   /** The run that it found or started; 0 for none. */
   readonly runNumber: number;
   /** Final status of that run if the outcome is `closed`, otherwise null. */
@@ -517,7 +517,7 @@ export const RUN_FLAGS = {
   adoptsChildren: 256,
   /** Its start has `onFailure`. */
   hasFailureHandler: 512,
-  /** A call has begun to delete its children, so a fork of it would do their work again. */
+  /** A call is deleting it with other runs. A fork of it would do the work of its children again. */
   deleting: 1024,
 } as const;
 

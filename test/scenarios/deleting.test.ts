@@ -185,6 +185,27 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       expect(await runtime.countRuns({})).toBe(1);
     });
 
+  test("delete: a refused delete with children leaves every run as it was", async () => {
+    const { state, order, workflows } = openShop();
+    const top = defineWorkflow({ name: "top", version: 1 }, async (ctx) => {
+      await ctx.runChild(order, 0, { workflowId: "order" });
+    });
+    await using runtime = await openIn(mode, [...workflows, top]);
+    await errorOf(runtime.runWorkflow(top, undefined, { workflowId: "top" }));
+    await runtime.getQueue("orders").pause();
+    const waiting = { workflowId: "copy", children: "resume", queued: true } as const;
+    const copy = await runtime.getRun("order").fork(waiting);
+    expect(await errorOf(runtime.getRun("top").delete({ children: true }))).toMatchObject(
+      NOT_ENDED,
+    );
+    expect(await runtime.countRuns({})).toBe(5);
+    await copy.terminate();
+    await runtime.getQueue("orders").resume();
+    state.isFixed = true;
+    await (await runtime.getRun("top").fork({ children: "resume" })).waitForCompletion();
+    expect(state.charges.size).toBe(1);
+  });
+
   test("delete: of a delete with children and a fork that race, one is refused", async () => {
     for (const turns of [0, 1, 2, 3]) {
       const { state, order, workflows } = openShop();

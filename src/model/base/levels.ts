@@ -47,4 +47,8 @@ export const LEVELS = {
 
   /** Replay rules 3. */
   rules3: 5,
+  /** `RunFork.relatives`. Older members would start a fork whose plan is stale. */
+  forkRelatives: 5,
+  /** `RunDelete.unmarks` and `isDecided`, with which a delete of several runs takes all of them or none. */
+  wholeDeletes: 5,
 } as const;

@@ -146,6 +146,8 @@ export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
   readonly place?: QueueEntry | undefined;
   /** Keys of children that the copied events started and whose end is not kept. Each is pending until a ChildAdopt. @defaultValue none */
   readonly openChildren?: readonly string[] | undefined;
+  /** The newest runs of the workflow ids that the plan depends on, with number 0 for none. The plan is stale if one has changed. @defaultValue none */
+  readonly relatives?: readonly Pick<ForkOrigin, "workflowId" | "runNumber">[] | undefined;
 }
 
 /** An operation of a run that waits for the end of another one. */

@@ -42,6 +42,7 @@ export const REQUEST_OUTCOMES: readonly RequestOutcome[] = [
   "repeated",
   "otherWorkflow",
   "closing",
+  "stale",
 ];
 
 /** Kinds of call. */
@@ -97,5 +98,5 @@ export type RequestKind =
   | "delete"
   | "dismiss";
 
-/** Outcome of any call. */
-export type RequestOutcome = StartOutcome | CallOutcome;
+/** Outcome of any call. `stale`: a fork must be planned again. */
+export type RequestOutcome = StartOutcome | CallOutcome | "stale";

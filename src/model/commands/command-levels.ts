@@ -113,13 +113,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // Admit: next_in_cycle.
   [32, new Map([[4, 3]])],
-  // RunFork: place, open_children, inherits.
+  // RunFork: place, open_children, inherits, relatives.
   [
     34,
     new Map([
       [3, 3],
       [4, 3],
       [5, 4],
+      [6, 5],
     ]),
   ],
   // ChildAdopt: resumes, fork.
@@ -128,6 +129,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
     new Map([
       [8, 4],
       [9, 4],
+    ]),
+  ],
+  // RunDelete: unmarks, is_decided.
+  [
+    42,
+    new Map([
+      [9, 5],
+      [10, 5],
     ]),
   ],
 ]);

@@ -60,6 +60,10 @@ export interface RunDelete extends EndedRunCall {
   readonly isLast?: boolean | undefined;
   /** Deletes nothing, but sets the run's flag `deleting`. @defaultValue false */
   readonly onlyMarks?: boolean | undefined;
+  /** Deletes nothing, but clears that flag. @defaultValue false */
+  readonly unmarks?: boolean | undefined;
+  /** The call has marked all its runs, so a fork that has started since does not keep this one. @defaultValue false */
+  readonly isDecided?: boolean | undefined;
 }
 
 /** Marks a failed run as needing no attention. */
@@ -188,6 +192,8 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | MemberChange
     holdsMore: optional(flag),
     isLast: optional(flag),
     onlyMarks: optional(flag),
+    unmarks: optional(flag),
+    isDecided: optional(flag),
   }),
   RunDismiss: tableForm(43, "RunDismiss", { ...ENDED_RUN_FIELDS, reason: text }),
   Retire: commandForm(23, "retire", {

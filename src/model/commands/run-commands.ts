@@ -437,12 +437,14 @@ export function forkToWire({
   kept,
   place,
   openChildren = [],
+  relatives = [],
 }: RunFork): raftwork.RunFork.$Properties {
   return {
     start: startToWire(start),
     kept: [...kept],
     place: place === undefined ? null : queueEntryToWire(place),
     openChildren: [...openChildren],
+    relatives: [...relatives],
     inherits: start.forkedFrom.inherited === undefined ? null : true,
   };
 }
@@ -454,6 +456,10 @@ export function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
   const openChildren = (wire.openChildren ?? []).map((key) =>
     keyFromWire(key, "RunFork.openChildren"),
   );
+  const relatives = (wire.relatives ?? []).map((run) => ({
+    workflowId: name(run.workflowId, "RunFork.relatives"),
+    runNumber: uint64(run.runNumber, "RunFork.relatives"),
+  }));
   return {
     type: "RunFork",
     workflowId,
@@ -462,5 +468,6 @@ export function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
     kept: rangesFromWire(wire.kept),
     ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),
     ...(openChildren.length > 0 ? { openChildren } : null),
+    ...(relatives.length > 0 ? { relatives } : null),
   };
 }

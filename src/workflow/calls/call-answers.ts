@@ -61,6 +61,7 @@ export function startAnswer(
         asked: named(request),
       });
     case "notFound":
+    case "stale":
       throw new WorkflowNotFoundError({ workflowId, runNumber: null });
     case "historyLimit":
       throw fullHistory({ workflowId, runNumber }, limits, machine);

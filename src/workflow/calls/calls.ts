@@ -411,7 +411,7 @@ export class GroupCalls implements WorkflowService {
   // ---- private
 
   /** Dependencies of forks and promise settlements. */
-  #callOptions(bounds: CallBounds): ForkCallOptions & PromiseCallOptions {
+  #callOptions(bounds: CallBounds): ForkCallOptions & PromiseCallOptions & CallDependencies {
     return {
       ...this.#options,
       ...this.#startOptions,

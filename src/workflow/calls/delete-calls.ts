@@ -3,8 +3,9 @@
  * so a repeated command never reaches a later run with the same workflow id and number.
  *
  * A delete takes one command per run, or several for a long history. Children go before their
- * parents, so a call that is interrupted finds the rest when it is made again. The parents are
- * marked first: the log then refuses either the mark or a concurrent fork.
+ * parents, so a call that is interrupted finds the rest when it is made again. All runs are marked
+ * first: the log then refuses either a mark or a concurrent fork. A call that is refused removes its
+ * marks, and one that has all its marks cannot be refused.
  */
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { CallBounds, RunTarget } from "../../api/service.ts";
@@ -12,6 +13,7 @@ import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { handlerId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { DELETED_RETENTION_MS } from "../../machine/retention.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
 import { isChildKey } from "../../model/base/operation-key.ts";
 import {
@@ -36,8 +38,10 @@ import type { KeyRange } from "../../model/state/state-reader.ts";
 import { readValue } from "../../model/state/state-rows.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { ForkCallOptions } from "./fork-calls.ts";
+import type { CallDependencies } from "./proposed-call.ts";
 
-type Options = Pick<ForkCallOptions, "ids" | "applyLoop" | "reader" | "caughtUp" | "propose">;
+type Options = Pick<ForkCallOptions, "ids" | "applyLoop" | "reader" | "caughtUp" | "propose"> &
+  Pick<CallDependencies, "proposals">;
 
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
@@ -89,6 +93,48 @@ export async function deleteRuns(
 ): Promise<void> {
   const requestId = await newRequest("RunDelete", target, bounds, options);
   if (requestId === null) return;
+  const find = (): Promise<RunView[][]> => findGenerations(target, children, options);
+  let generations = await find();
+  const canUnmark = options.proposals.knownLevel >= LEVELS.wholeDeletes;
+  const isDecided = canUnmark && children && generations.flat().length > 1 ? true : undefined;
+  const marked: RunView[] = [];
+  const mark = async (run: RunView): Promise<void> => {
+    await proposeMark(run, { requestId, onlyMarks: true }, bounds, options);
+    checkAccepted(run, options, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
+    // The mark of an interrupted call stays, because that call may have deleted children.
+    if ((run.flags & RUN_FLAGS.deleting) === 0) marked.push(run);
+  };
+  try {
+    for (;;) {
+      for (const runs of generations.slice(isDecided ? 0 : 1).toReversed())
+        await eachConcurrently(runs.values(), CONCURRENCY, mark);
+      if (!generations.flat().some((run) => wasForkedSince(run, options))) break;
+      generations = await find();
+    }
+  } catch (error) {
+    if (canUnmark && error instanceof RunNotEndedError) {
+      await eachConcurrently(marked.values(), CONCURRENCY, (run) =>
+        proposeMark(run, { requestId, unmarks: true }, bounds, options),
+      );
+    }
+    throw error;
+  }
+  const last = generations.at(-1)?.pop();
+  if (last === undefined) throw new WorkflowNotFoundError(target);
+  for (const runs of generations) {
+    await eachConcurrently(runs.values(), CONCURRENCY, (run) =>
+      deleteRun(run, { requestId, isDecided }, bounds, options),
+    );
+  }
+  await deleteRun(last, { requestId, isDecided, isLast: true }, bounds, options);
+}
+
+/** Returns the runs to delete, the deepest children first. @throws {RunNotEndedError} */
+async function findGenerations(
+  target: RunTarget,
+  children: boolean,
+  options: Options,
+): Promise<RunView[][]> {
   const generations: RunView[][] = [];
   for (let runs = await targetRuns(target, options); runs.length > 0; ) {
     const open = runs.find(({ status }) => status === "running");
@@ -97,19 +143,12 @@ export async function deleteRuns(
     if (!children) break;
     runs = [...(await childrenOf(runs, options)), ...(await handlerRuns(runs, options))];
   }
-  for (const parents of generations.slice(1).toReversed()) {
-    await eachConcurrently(parents.values(), CONCURRENCY, (run) =>
-      markRun(run, requestId, bounds, options),
-    );
-  }
-  const last = generations.at(-1)?.pop();
-  if (last === undefined) throw new WorkflowNotFoundError(target);
-  for (const runs of generations) {
-    await eachConcurrently(runs.values(), CONCURRENCY, (run) =>
-      deleteRun(run, { requestId }, bounds, options),
-    );
-  }
-  await deleteRun(last, { requestId, isLast: true }, bounds, options);
+  return generations;
+}
+
+function wasForkedSince({ workflowId, runNumber, forkedTo }: RunView, options: Options): boolean {
+  const to = options.applyLoop.machine.findRun(workflowId, runNumber)?.forkedTo;
+  return to?.workflowId === workflowId && to.runNumber !== forkedTo?.runNumber;
 }
 
 /** Catches up, and returns the request id of a call; null if the call is a repeat of one that is done. */
@@ -260,17 +299,15 @@ function firstParent(run: RunView, { reader }: Options): ParentRef | undefined {
   return start?.type === "RunStart" ? start.parent : undefined;
 }
 
-/** Keeps a run from being forked. @throws {RunNotEndedError} */
-async function markRun(
-  run: RunView,
-  requestId: Uint8Array,
+/** Sets or clears the mark that keeps a run from being forked. */
+function proposeMark(
+  { workflowId, runNumber, runId }: RunView,
+  call: Pick<RunDelete, "requestId" | "onlyMarks" | "unmarks">,
   bounds: CallBounds,
   options: Options,
 ): Promise<void> {
-  const { workflowId, runNumber, runId } = run;
-  const mark = { workflowId, runNumber, runId, requestId, held: [], onlyMarks: true };
-  await propose({ type: "RunDelete", ...mark }, bounds, options);
-  checkAccepted(run, options, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
+  const mark = { workflowId, runNumber, runId, held: [], ...call };
+  return propose({ type: "RunDelete", ...mark }, bounds, options);
 }
 
 /**
@@ -290,7 +327,7 @@ function checkAccepted(
 
 async function deleteRun(
   run: RunView,
-  call: Pick<RunDelete, "requestId" | "isLast">,
+  call: Pick<RunDelete, "requestId" | "isLast" | "isDecided">,
   bounds: CallBounds,
   options: Options,
 ): Promise<void> {

@@ -39,7 +39,7 @@ import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
 import { type EventSummary, isInterruption, isMessage, readSourceHistory } from "./fork-events.ts";
 import { type ForkPlan, type ForkSource, planFork, repeatedKeys } from "./fork-plan.ts";
-import { ancestorsOf, checkSuccessor, isRepaired } from "./fork-relatives.ts";
+import { ancestorsOf, checkSuccessor, isRepaired, relativesOf } from "./fork-relatives.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
@@ -93,17 +93,24 @@ export async function forkRun(
   }
   const run = foundRun(machine, target);
   const above = ancestorsOf(run, options).map(({ parent }) => parent.workflowId);
-  // The plans of a parent and its child depend on each other's fork, so they take turns.
+  // Related forks take turns in the order of their calls, so that a bulk repair, which names children first, passes their results up.
+  // Apply refuses the stale plans of forks through different nodes, but gives them no order.
   const related = [...options.forks].filter(
     (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
   );
   const fork = async (): Promise<RunName> => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
-    const source = related.length > 0 ? foundRun(machine, target) : run;
-    if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
-    const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
-    const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
-    return proposeFork(prepared, { ...bounds, timeoutMs }, options);
+    for (;;) {
+      const source = foundRun(options.applyLoop.machine, target);
+      const relatives = await relativesOf(source, request, options);
+      if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
+      const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
+      const command = { ...prepared.command, relatives };
+      const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
+      const forked = await proposeFork({ ...prepared, command }, { ...bounds, timeoutMs }, options);
+      // Number 0 stands for a stale plan. The deadline of the proposal ends the loop.
+      if (forked.runNumber > 0) return forked;
+    }
   };
   const pending = { workflowId: run.workflowId, above, done: fork() };
   options.forks.add(pending);
@@ -296,6 +303,7 @@ function forkAt(
   { command, events, needsInheritance, isFresh }: PreparedFork,
   knownLevel: number,
 ): RunFork {
+  if (knownLevel < LEVELS.forkRelatives) command = { ...command, relatives: undefined };
   const { kept, openChildren = [] } = command;
   // Copied and kept events need the rules under which they were made.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
@@ -482,6 +490,7 @@ function newRunNumber(result: CommandResult, { start }: RunFork, { machine }: Ap
   invariant(result.type === "start", `a fork was answered with ${result.type}`);
   const { outcome, runNumber } = result;
   if (outcome === "started") return runNumber;
+  if (outcome === "stale") return 0;
   if (outcome === "notFound") throw new WorkflowNotFoundError(forkedFrom);
   if (outcome === "alreadyRunning") {
     const status = machine.findRun(workflowId, runNumber)?.status ?? "running";

@@ -17,6 +17,34 @@ interface RelativesOptions {
 /** Number of runs above a child whose forks its own fork considers. */
 const ANCESTORS_MAX = 16;
 
+/**
+ * Returns the newest runs of the workflow ids on which the plan of a fork depends. A fork under one of these ids changes its newest run,
+ * and apply then refuses the plan. Call it before the checks and the plan, in the turn in which `run` was read.
+ *
+ * A fork that resumes its children does not depend on them, because apply finds their forks when it adopts them (machine/adoption.ts).
+ */
+export async function relativesOf(
+  run: RunView,
+  { from, workflowId, children }: ForkRequest,
+  options: RelativesOptions,
+): Promise<RunName[]> {
+  if (from !== null) return [];
+  const newest = new Map<string, number>();
+  const note = (id: string): void => {
+    if (!newest.has(id)) newest.set(id, options.applyLoop.machine.findRun(id)?.runNumber ?? 0);
+  };
+  if ((workflowId ?? run.workflowId) === run.workflowId) {
+    note(run.workflowId);
+    // The id of a run that has continued as new may get new runs faster than a fork is planned.
+    for (const { parent } of ancestorsOf(run, options))
+      if (parent.status !== "continuedAsNew") note(parent.workflowId);
+  }
+  const events = children === "resume" ? [] : (await readSourceHistory(run, options.reader)).events;
+  for (const { childEnd: end, outcome } of events)
+    if (end !== null && "workflowId" in end && outcome !== "completed") note(end.workflowId);
+  return Array.from(newest, ([id, runNumber]) => ({ workflowId: id, runNumber }));
+}
+
 /** Checks that a fork may have the workflow id of its run. */
 export async function checkSuccessor(
   run: RunView,

@@ -404,6 +404,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
         kept: ranges,
         place,
         openChildren: fc.array(key, { minLength: 1, maxLength: 2 }),
+        relatives: fc.array(fc.record({ workflowId: ref.workflowId, runNumber: anyNumber }), {
+          minLength: 1,
+          maxLength: 2,
+        }),
       },
       { requiredKeys: ["start", "forkedFrom", "kept"] },
     )
@@ -525,6 +529,8 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       held: fc.array(bytes16, { maxLength: 3 }),
       holdsMore: fc.constant(true),
       onlyMarks: fc.constant(true),
+      unmarks: fc.constant(true),
+      isDecided: fc.constant(true),
       isLast: fc.constant(true),
     },
     { requiredKeys: ["type", "workflowId", "runId", "runNumber", "requestId", "held"] },

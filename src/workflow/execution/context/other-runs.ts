@@ -544,6 +544,7 @@ export function checkSent(event: Sent | ChildEnded, request: RequestedCall): Sen
     case "alreadyClosed":
       throw new WorkflowAlreadyStartedError({ workflowId, status: event.status });
     case "notFound":
+    case "stale":
       throw new WorkflowNotFoundError({ workflowId, runNumber });
     case "closed":
       if (call === "cancel") return event;
