@@ -215,7 +215,11 @@ class Bootstrap {
       return false;
     }
     for (const known of answer.known) book.record({ ...known, saidAt: Math.max(1, known.saidAt) });
-    const { clusterId, replicaId } = answer;
+    const { clusterId, replicaId, replaced } = answer;
+    if (replaced !== undefined) {
+      const text = "new data directory on a known member; copying the data from the leader";
+      logger.warn({ incarnation, replaced }, text);
+    }
     const formatVersion = STORAGE_FORMAT_VERSION;
     if (store.identity === null) {
       await store.initialise({ clusterId, nodeId, incarnation, formatVersion });

@@ -95,6 +95,8 @@ export type JoinAnswer =
       readonly clusterId: string;
       readonly replicaId: number;
       readonly known: readonly KnownNode[];
+      /** Incarnation of the member with the same id that the node has replaced, if there was one. */
+      readonly replaced?: number | undefined;
     }
   | { readonly outcome: "again"; readonly leaderAddress: string }
   | {
@@ -229,8 +231,8 @@ export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
   const outcome = JOIN_OUTCOMES.indexOf(answer.outcome);
   switch (answer.outcome) {
     case "joined": {
-      const { clusterId, replicaId, known } = answer;
-      const joined = { outcome, clusterId, replicaId, known: [...known] };
+      const { clusterId, replicaId, known, replaced: incarnation = null } = answer;
+      const joined = { outcome, clusterId, replicaId, known: [...known], incarnation };
       return raftwork.JoinAnswer.encode(joined).finish();
     }
     case "again":
@@ -255,6 +257,7 @@ export function decodeJoinAnswer(encoded: Uint8Array): JoinAnswer {
         clusterId: name(wire.clusterId, "JoinAnswer.clusterId"),
         replicaId: uint64(wire.replicaId, "JoinAnswer.replicaId"),
         known: (wire.known ?? []).map(KNOWN_NODE.fromWire),
+        replaced: uint64(wire.incarnation, "JoinAnswer.incarnation") || undefined,
       };
     case "again":
       return { outcome, leaderAddress: text(wire.leaderAddress, "JoinAnswer.leaderAddress") };

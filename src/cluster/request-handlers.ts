@@ -205,7 +205,10 @@ export async function handleJoin(
     case "known": {
       const byId = new Map(known().map((node) => [node.nodeId, node]));
       const others = group.members().members.map((member) => knownNodeOf(member, byId));
-      return { outcome: "joined", clusterId, replicaId: result.replicaId, known: others };
+      const { replicaId } = result;
+      const before = members.find((one) => one.nodeId === nodeId && one.replicaId !== replicaId);
+      const replaced = before?.incarnation;
+      return { outcome: "joined", clusterId, replicaId, known: others, replaced };
     }
     case "stale":
       return refused(

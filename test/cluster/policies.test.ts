@@ -40,6 +40,21 @@ test.each([
   },
 );
 
+test("only a member that lost its disk warns of its new data directory", async () => {
+  const at = await openCluster({ seed: 5 });
+  const warnings = () =>
+    at.lines.filter(({ level, message }) => level === "warn" && message.includes("data directory"));
+  await tryToJoin(at, "n4");
+  at.kill("n3");
+  await tryToJoin(at, "n3");
+  expect(warnings()).toEqual([]);
+
+  at.kill("n3");
+  at.wipe("n3");
+  await tryToJoin(at, "n3");
+  expect(warnings()).toMatchObject([{ fields: { nodeId: "n3" } }]);
+});
+
 test.each(["open", "restricted", "strict"] as const)(
   "policy %s: a node of another cluster stays in its own",
   async (policy) => {

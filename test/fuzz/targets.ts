@@ -349,6 +349,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
         clusterId: name,
         replicaId: anyNumber,
         known: fc.array(known, { maxLength: 3 }),
+        replaced: anyNumber.map((incarnation) => incarnation || undefined),
       }),
       fc.record({
         outcome: fc.constant("refused" as const),

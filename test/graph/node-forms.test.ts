@@ -26,7 +26,7 @@ function warningsLogger(lines: object[]): Logger {
     debug() {},
     info() {},
     warn(fields, message) {
-      if (message !== "new data directory") lines.push({ ...fields, message });
+      lines.push({ ...fields, message });
     },
     error() {},
     child: () => logger,

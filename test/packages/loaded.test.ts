@@ -51,9 +51,8 @@ test("a standalone node loads no code of clusters, and pino only to log a line",
       console.log(JSON.stringify(Object.keys(require.cache)));
       await runtime.close();
     });`;
-  const first = await promisify(execFile)(process.execPath, ["--eval", code]);
-  expect(first.stderr).toContain("new data directory");
-  const { stdout } = await promisify(execFile)(process.execPath, ["--eval", code]);
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--eval", code]);
+  expect(stderr).toBe("");
   const files = JSON.parse(stdout) as string[];
   const own = files.filter((file) => file.startsWith(lib.pathname)).map((file) => basename(file));
   expect(own).toEqual([

@@ -80,7 +80,7 @@ test("a run whose workflow is missing names it, and the node logs all such runs 
   await within(world, runtime.close());
 });
 
-test("a new data directory is logged once, with its path", async () => {
+test("a new data directory is logged once, with its path, and is no warning", async () => {
   const world = makeWorld();
   const lines: LogLine[] = [];
   for (let boots = 0; boots < 2; boots += 1) {
@@ -88,7 +88,8 @@ test("a new data directory is logged once, with its path", async () => {
     await within(world, runtime.close());
   }
   const dataDir = expect.any(String) as string;
-  expect(lines.filter(({ level }) => level === "warn")).toEqual([
-    { level: "warn", message: "new data directory", fields: { dataDir } },
+  expect(lines.filter(({ level }) => level === "warn")).toEqual([]);
+  expect(lines.filter(({ message }) => message === "new data directory")).toEqual([
+    { level: "info", message: "new data directory", fields: { dataDir } },
   ]);
 });

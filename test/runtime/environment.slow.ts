@@ -79,7 +79,7 @@ describe("a stderr that is not read", () => {
     for await (const line of createInterface({ input: stderr })) {
       const { msg, lines = 0 } = JSON.parse(line) as { msg: string; lines?: number };
       if (msg === "a line") arrived += 1;
-      else if (msg !== "new data directory") return { arrived, dropped: lines };
+      else return { arrived, dropped: lines };
     }
     throw new Error(`${arrived} lines have arrived, and no word of others`);
   }

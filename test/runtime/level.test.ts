@@ -32,10 +32,10 @@ function start(script: string): Child {
   return Child.evaluate(source, { cwd: root });
 }
 
-/** The output of a process, without its first line about the data directory. */
+/** The output of a process. */
 async function output(child: Child): Promise<{ code: number | null; text: string }> {
   const { code, stdout, stderr } = await child.ended;
-  return { code, text: stdout + stderr.replace(/.*"new data directory".*\n/, "") };
+  return { code, text: stdout + stderr };
 }
 
 describe("on disk", () => {

@@ -143,7 +143,7 @@ test("onStuckTurn exit: the process is ended even if its stderr is no longer rea
 test("turnTimeout: a turn that returns late is reported, but its run is not blocked; a step may take longer", async () => {
   const lines: string[] = [];
   const write = (fields: object, message: string): void => {
-    if (message !== "new data directory") lines.push(`${message} ${JSON.stringify(fields)}`);
+    lines.push(`${message} ${JSON.stringify(fields)}`);
   };
   const logger = { debug() {}, info() {}, warn: write, error: write, child: () => logger };
   const spin = (ms: number): void => {

@@ -129,10 +129,7 @@ export class NodeHost implements RaftHost {
       });
       // The directory of another node is refused below, and must not be encrypted first.
       if (keys && store.identity?.nodeId === nodeId) await store.encryption?.setKeys(keys);
-      // Warn, because a relative path in the wrong working directory also yields a new directory without the existing runs.
-      if (store.identity === null) {
-        options.logger.warn({ dataDir: backend.location }, "new data directory");
-      }
+      if (store.identity === null) logger.info({ dataDir: backend.location }, "new data directory");
       if (options.cluster === undefined) await formAlone(store, nodeId);
       const cluster = await joinCluster(options, store);
       return new NodeHost(options, { store, cluster });
