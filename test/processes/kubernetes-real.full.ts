@@ -13,7 +13,7 @@ import { suiteDirectory } from "../support/directories.ts";
 import { KubernetesApi, TOKEN } from "../support/kubernetes-api.ts";
 import { openNetwork, type TestHost, type TestNetwork } from "../support/namespaces.ts";
 import { ControlPlane } from "./control-plane.ts";
-import { type Installed, install, StartedNodes } from "./started-node.ts";
+import { type Installed, installForKubernetes, StartedNodes } from "./started-node.ts";
 
 const MANIFESTS = fileURLToPath(new URL("../../deploy/kubernetes", import.meta.url));
 const MANIFEST = join(MANIFESTS, "raftwork.yaml");
@@ -27,7 +27,8 @@ let network: TestNetwork | null = null;
 /** Null on a machine that cannot make network namespaces. */
 let plane: ControlPlane | null = null;
 let podHosts: readonly TestHost[] = [];
-let installed: Installed;
+/** The package with each major version of the client library. The pods alternate between them. */
+let installed: readonly [Installed, Installed];
 
 beforeAll(async () => {
   network = openNetwork(1 + PODS.length);
@@ -36,7 +37,7 @@ beforeAll(async () => {
   podHosts = others;
   plane = new ControlPlane(first, await mkdtemp(join(directory, "plane-")));
   await plane.start();
-  installed = await install(directory, ["@kubernetes/client-node@1"]);
+  installed = [await installForKubernetes(directory, 1), await installForKubernetes(directory, 2)];
 }, 600_000);
 
 afterAll(async () => {
@@ -111,7 +112,7 @@ class Deployment {
     };
     const mount = ["unshare", "--mount", "sh", "-c", MOUNT_ACCOUNT, account];
     const within = [...(podHosts[at]?.within ?? ["false"]), ...mount];
-    return nodes.start(name, 7400, environment, { ...installed, within });
+    return nodes.start(name, 7400, environment, { ...installed[at % 2 === 0 ? 0 : 1], within });
   }
 
   async token(account: string): Promise<string> {

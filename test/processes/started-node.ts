@@ -15,6 +15,8 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 export interface Installed {
   readonly command: string;
   readonly module: string;
+  /** The program of Node.js, if it is not the one that runs the tests. */
+  readonly node?: string;
   /** A command that runs the node in a namespace, such as `ip netns exec NAME`. */
   readonly within?: readonly string[];
 }
@@ -48,8 +50,8 @@ export class StartedNodes {
     environment: Record<string, string>,
     installed = built,
   ): Promise<string> {
-    const { within = [], command, module } = installed;
-    const [program, ...args] = [...within, process.execPath, command, "start", module];
+    const { within = [], node = process.execPath, command, module } = installed;
+    const [program, ...args] = [...within, node, command, "start", module];
     const child = spawn(program, args, {
       cwd: this.#directory,
       stdio: ["ignore", "pipe", "pipe"],
@@ -158,4 +160,14 @@ export async function freePorts(count: number): Promise<number[]> {
   const ports = servers.map((server) => (server.address() as AddressInfo).port);
   for (const server of servers) server.close();
   return ports;
+}
+
+/** Installs the package with a major version of the Kubernetes client, in a new folder. Version 2 does not load on Node.js 20. */
+export async function installForKubernetes(parent: string, major: 1 | 2): Promise<Installed> {
+  const directory = await mkdtemp(join(parent, `client-${major}-`));
+  const client = `@kubernetes/client-node@${major}`;
+  if (major === 1) return install(directory, [client]);
+  const node = `node-${process.platform}-${process.arch}`;
+  const installed = await install(directory, [client, `${node}@24`]);
+  return { ...installed, node: join(directory, "node_modules", node, "bin/node") };
 }

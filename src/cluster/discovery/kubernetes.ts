@@ -280,7 +280,7 @@ async function loadClient(): Promise<ClientLibrary> {
   try {
     return (await importModule(name)) as ClientLibrary;
   } catch (cause) {
-    const expected = `used with the package ${name}: npm install ${name}@1`;
+    const expected = `used with the package ${name}: npm install ${name} (before Node.js 22.19, ${name}@1)`;
     const found = "a failure to load it";
     throw new InvalidArgumentError({ field: "cluster.discovery", expected, found }, { cause });
   }
