@@ -2,8 +2,8 @@
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
@@ -21,24 +21,20 @@ export class Project {
 
   /** Makes a folder and installs the package that `npm pack` makes there, with `packages` as npm knows them. */
   static async install(...packages: string[]): Promise<Project> {
-    const project = new Project(await mkdtemp(join(tmpdir(), "raftwork-project-")));
+    const project = await Project.empty();
     const { folder } = project;
     const options = { cwd: ROOT, timeout: WAIT_MS };
     const pack = ["pack", "--ignore-scripts", "--json", "--pack-destination", folder];
     const { stdout } = await run("npm", pack, options);
     const [{ filename }] = JSON.parse(stdout) as [{ filename: string }];
-    await project.write({ "package.json": '{ "private": true }' });
     await project.run("npm", "install", "--no-audit", "--no-fund", `./${filename}`, ...packages);
     return project;
   }
 
-  /** Makes a folder and installs the commit that is checked out, which npm clones and builds. */
-  static async installFromGit(...packages: string[]): Promise<Project> {
+  /** Makes a folder with nothing installed. */
+  static async empty(): Promise<Project> {
     const project = new Project(await mkdtemp(join(tmpdir(), "raftwork-project-")));
-    const { stdout } = await run("git", ["rev-parse", "HEAD"], { cwd: ROOT });
-    const url = `git+${pathToFileURL(resolve(ROOT)).href}#${stdout.trim()}`;
     await project.write({ "package.json": '{ "private": true }' });
-    await project.run("npm", "install", "--no-audit", "--no-fund", url, ...packages);
     return project;
   }
 
