@@ -2,7 +2,8 @@
 // with the TypeScript compiler and looked at for the rules of the house that no linter knows.
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
-import { dirname, join, normalize } from "node:path";
+// Git prints paths with slashes on every platform, and Windows accepts them.
+import { dirname, join, normalize } from "node:path/posix";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { describe, expect, test } from "vitest";

@@ -9,14 +9,15 @@ import { type LoadedConfig, loadConfig, readConfig } from "../../src/config/inde
 import { type RuntimeOptions, WorkflowRuntime } from "../../src/index.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { IS_POSIX } from "../support/suite.ts";
 
 const startedIn = process.cwd();
 let directory = "";
 
 beforeEach(() => {
-  directory = realpathSync(mkdtempSync(join(tmpdir(), "raftwork-written-")));
+  directory = realpathSync.native(mkdtempSync(join(tmpdir(), "raftwork-written-")));
   process.chdir(directory);
-  vi.stubEnv("HOME", join(directory, "house"));
+  vi.stubEnv(IS_POSIX ? "HOME" : "USERPROFILE", join(directory, "house"));
 });
 
 afterEach(() => {
@@ -147,7 +148,9 @@ test("a module's own discovery object is passed on as it is", async () => {
 });
 
 describe("a node that has data", () => {
-  test.each(["~/orders", '"/data"', "$[ZONE]/data", "$[UNSET]/data", "M\ufffdller"].map(braces))(
+  // Windows allows no quotes in the name of a file.
+  const quoted = IS_POSIX ? ['"/data"'] : [];
+  test.each(["~/orders", ...quoted, "$[ZONE]/data", "$[UNSET]/data", "M\ufffdller"].map(braces))(
     "keeps the literal directory %s, with a warning",
     async (written) => {
       const literal = join(directory, written);

@@ -53,7 +53,7 @@ const directory = suiteDirectory();
 /** Returns the compiler's diagnostics, each with its line in the document. */
 async function problems(all: readonly Program[]): Promise<string[]> {
   const place = await mkdtemp(join(directory, "compile-"));
-  await symlink(join(root, "node_modules"), join(place, "node_modules"));
+  await symlink(join(root, "node_modules"), join(place, "node_modules"), "junction");
   const world = JSON.stringify(join(root, "test/examples/assumed-services.ts"));
   const globals = Object.keys(granted).map(
     (name) => `declare const ${name}: typeof import(${world}).${name};\n`,

@@ -3,17 +3,18 @@ import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 
-const lib = new URL("../../lib/", import.meta.url);
+const lib = fileURLToPath(new URL("../../lib/", import.meta.url));
 
 /** Names of the packages that are loaded with a file of ours, and by `use`, the source of an async function that gets its exports. */
 async function packagesWith(file: string, use = "async () => {}"): Promise<readonly string[]> {
   const code = `
-    (${use})(require(${JSON.stringify(new URL(file, lib).pathname)})).then(() => {
+    (${use})(require(${JSON.stringify(join(lib, file))})).then(() => {
       const names = Object.keys(require.cache).map(
-        (path) => /.*node_modules[\\\\/]((?:@[^\\\\/]+[\\\\/])?[^\\\\/]+)/.exec(path)?.[1]);
+        (path) => /.*node_modules[\\\\/]((?:@[^\\\\/]+[\\\\/])?[^\\\\/]+)/.exec(path)?.[1].replace("\\\\", "/"));
       console.log(JSON.stringify([...new Set(names.filter(Boolean))]));
     });`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--eval", code]);
@@ -30,7 +31,7 @@ test("a program without a server loads no server code", async () => {
 
 test("a run without an OpenTelemetry SDK does not load its API", async () => {
   const use = `async ({ TestRuntime }) => {
-    const { defineWorkflow } = require(${JSON.stringify(new URL("index.js", lib).pathname)});
+    const { defineWorkflow } = require(${JSON.stringify(join(lib, "index.js"))});
     const one = defineWorkflow({ name: "one", version: 1 }, async (ctx) => ctx.step("s", () => 1));
     const runtime = await TestRuntime.open({ workflows: [one] });
     await runtime.runWorkflow(one);
@@ -45,7 +46,7 @@ test("a standalone node loads no code of clusters, and pino only to log a line",
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-loaded-"));
   onTestFinished(() => rm(dataDir, { recursive: true }));
   const code = `
-    const { WorkflowRuntime } = require(${JSON.stringify(new URL("index.js", lib).pathname)});
+    const { WorkflowRuntime } = require(${JSON.stringify(join(lib, "index.js"))});
     WorkflowRuntime.open({ dataDir: ${JSON.stringify(dataDir)}, raftHost: "inline" }).then(async (runtime) => {
       await runtime.runWorkflow(runtime.registerWorkflow("one", 1, async (ctx) => ctx.step("s", () => 1)));
       console.log(JSON.stringify(Object.keys(require.cache)));
@@ -54,7 +55,7 @@ test("a standalone node loads no code of clusters, and pino only to log a line",
   const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--eval", code]);
   expect(stderr).toBe("");
   const files = JSON.parse(stdout) as string[];
-  const own = files.filter((file) => file.startsWith(lib.pathname)).map((file) => basename(file));
+  const own = files.filter((file) => file.startsWith(lib)).map((file) => basename(file));
   expect(own).toEqual([
     "index.js",
     "raftwork-calls.js",
@@ -110,7 +111,7 @@ test("a client loads a fifth of the code of a node at most, and shares its error
     const others = errors.filter((name) => client[name] !== all[name]);
     console.log(JSON.stringify({ share, errors: errors.length, others }));`;
   const args = ["--input-type=module", "--eval", code];
-  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: new URL("..", lib) });
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: join(lib, "..") });
   const { share, errors, others } = JSON.parse(stdout);
   expect(share).toBeLessThan(0.2);
   expect(errors).toBeGreaterThan(60);

@@ -1,7 +1,7 @@
 // Goal: audit lines are chained, and `audit verify` names the first line that breaks a chain. Method: lines in the default logger's format,
 // edited and written to files. test/processes/secure-links.slow.ts runs the command itself.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { inspect } from "node:util";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
@@ -55,7 +55,7 @@ async function verify(
     return write.mock.calls.map(([text]) => text).join("");
   } catch (error) {
     const { exitCode, message } = error as CommandError;
-    return `${exitCode} ${message.replaceAll(`${directory}/`, "")}`;
+    return `${exitCode} ${message.replaceAll(directory + sep, "")}`;
   } finally {
     write.mockRestore();
   }

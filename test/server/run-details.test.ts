@@ -1,6 +1,9 @@
 // Goal: the answer for one run has the stack of its error, its family, what its steps are doing and what it asks, and hides values from
 // roles that may not see them. Method: real nodes, and a second server with hidden values.
+
 import { once } from "node:events";
+import { normalize, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
 import { defineWorkflow, query, signal, update } from "raftwork";
 import {
   type ApprovalsAnswer,
@@ -101,8 +104,13 @@ test("a failure has the stack of its root cause, with the user's line first", as
   await finish("send_invoice", "invoice", 1);
   const { stack } = await describeRun("invoice");
   const [first, ...others] = stack;
-  expect(first).toMatchObject({ name: "render", file: "test/page/shop.ts", isLibrary: false });
-  expect(first?.url).toContain(`vscode://file${process.cwd()}/test/page/shop.ts:${first?.line}:`);
+  expect(first).toMatchObject({
+    name: "render",
+    file: normalize("test/page/shop.ts"),
+    isLibrary: false,
+  });
+  const { pathname } = new URL("../page/shop.ts", import.meta.url);
+  expect(first?.url).toContain(`vscode://file${pathname}:${first?.line}:`);
   expect(new Set(others.map(({ isLibrary }) => isLibrary))).toEqual(new Set([true]));
   const { body } = await served.get<HistoryAnswer>("/runs/invoice/history?stacks=true");
   expect(body.events.map((event) => event.stack?.[0])).toEqual(
@@ -117,7 +125,7 @@ test("a step that is retried has the stack of its last failure", async () => {
   await start("retried", "stuck");
   await expect
     .poll(async () => (await describeRun("stuck")).stack[0]?.file, EVENTUALLY)
-    .toBe("test/server/run-details.test.ts");
+    .toBe(normalize("test/server/run-details.test.ts"));
 });
 
 test("frames are taken from the innermost error that passed through the user's code, never from its message", () => {
@@ -126,15 +134,16 @@ test("frames are taken from the innermost error that passed through the user's c
       stack: [`Error: ${message}`, ...frames].join("\n    at "),
     });
   const root = errorAt("refused", ["connect (node:net:1:2)"]);
+  const own = resolve("/my app/(shop)/b.js");
   const frames = [
     "x (/app/node_modules/pg/a.js:3:4)",
     "async Promise.all (index 0)",
-    "async file:///my%20app/(shop)/b.js:5:6",
+    `async ${pathToFileURL(own).href}:5:6`,
   ];
   const outer = errorAt("bad\n    at fake (/app/fake.js:1:1)", frames, root);
   expect(stackOf(failureOf(outer), "none")).toEqual([
     { name: "x", file: "/app/node_modules/pg/a.js", line: 3, isLibrary: true },
-    { name: "", file: "/my app/(shop)/b.js", line: 5, isLibrary: false },
+    { name: "", file: own, line: 5, isLibrary: false },
   ]);
 });
 

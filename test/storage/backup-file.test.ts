@@ -21,7 +21,7 @@ import { Cipher } from "../../src/storage/encryption/cipher.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { keyOf } from "../support/encrypted-files.ts";
 import { collect } from "../support/promises.ts";
-import { cases, IS_FULL, testSeed } from "../support/suite.ts";
+import { cases, IS_FULL, IS_POSIX, testSeed } from "../support/suite.ts";
 import { bytesOf } from "./support.ts";
 
 const SEED = testSeed();
@@ -184,7 +184,7 @@ describe("saving", () => {
     expect(await saveBackup(join(directory, "b"), inPieces(bytes, 50))).toEqual(HEADER.info);
     expect(readdirSync(directory)).toEqual(["b"]);
     expect(readFileSync(join(directory, "b"))).toEqual(bytes);
-    expect(statSync(join(directory, "b")).mode & 0o777).toBe(0o600);
+    if (IS_POSIX) expect(statSync(join(directory, "b")).mode & 0o777).toBe(0o600);
   });
 
   test("leaves nothing if the source ends early", async () => {

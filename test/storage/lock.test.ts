@@ -13,7 +13,7 @@ import { lockAddress, ProcessLock } from "../../src/storage/base/data-dir.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { slowTest } from "../support/suite.ts";
+import { IS_POSIX, slowTest } from "../support/suite.ts";
 import { HANG_MS } from "../support/waiting.ts";
 import { bytesOf, IDENTITY, textOf } from "./support.ts";
 
@@ -115,7 +115,8 @@ describe("a second process is refused", () => {
       },
     },
   ];
-  test.each(ways)("after LevelDB's lock was lost by $way", async ({ lose }) => {
+  // Only POSIX releases a lock when the process closes any descriptor of the file.
+  test.each(IS_POSIX ? ways : [])("after LevelDB's lock was lost by $way", async ({ lose }) => {
     const { dataDir, backend } = await openedHere();
     const database = join(dataDir, "db");
     expect(await child.ask("probe", database)).toBe("locked");
@@ -134,7 +135,7 @@ describe("a second process is refused", () => {
   test("by another path to the same directory", async () => {
     const { dataDir } = await openedHere();
     const link = join(temporaryDirectory(), "link");
-    symlinkSync(dataDir, link);
+    symlinkSync(dataDir, link, "junction");
     expect(await child.ask("open", link)).toMatch(/^ERR_DATA_DIR_LOCKED /);
   });
 
@@ -185,7 +186,7 @@ describe("a second opening in the same process is refused", () => {
   test("also by another path", async () => {
     const { dataDir } = await openedHere();
     const link = join(temporaryDirectory(), "link");
-    symlinkSync(dataDir, link);
+    symlinkSync(dataDir, link, "junction");
     await expect(LevelBackend.open({ dataDir: link, lockTimeoutMs: 0 })).rejects.toMatchObject({
       code: "ERR_DATA_DIR_LOCKED",
     });

@@ -1,4 +1,4 @@
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { StateRow } from "../../src/model/state/state-reader.ts";
@@ -7,7 +7,7 @@ export { ALONE, bytesOf, entry, IDENTITY, type Part, part, write } from "./value
 
 /** Creates a temporary directory, which the caller must remove. */
 export function makeDirectory(): string {
-  return mkdtempSync(join(tmpdir(), "raftwork-storage-"));
+  return realpathSync.native(mkdtempSync(join(tmpdir(), "raftwork-storage-")));
 }
 
 export function textOf(value: Uint8Array | undefined): string | undefined {

@@ -1,5 +1,5 @@
 /** Temporary directories that are removed after the hooks which close what is in them. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, onTestFinished } from "vitest";
@@ -15,7 +15,8 @@ export function suiteDirectory(): string {
 }
 
 function makeDirectory(onEnd: (remove: () => void) => void): string {
-  const directory = mkdtempSync(join(tmpdir(), "raftwork-"));
+  // Nodes report real paths, and the temporary directory of macOS is behind a link.
+  const directory = realpathSync.native(mkdtempSync(join(tmpdir(), "raftwork-")));
   onEnd(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }

@@ -1,7 +1,7 @@
 /** Keys for tests, and searches through the files of a data directory. */
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative, sep } from "node:path";
 
 /** The key that a name stands for. */
 export function keyOf(name: string): Buffer {
@@ -30,7 +30,7 @@ export function filesWith(directory: string, text: string): string[] {
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name))
     .filter((path) => readFileSync(path).includes(text))
-    .map((path) => relative(directory, path));
+    .map((path) => relative(directory, path).replaceAll(sep, "/"));
 }
 
 /**

@@ -34,7 +34,7 @@ async function copiedPackage(): Promise<string> {
   const copy = join(dataDir, "package");
   for (const part of ["lib", "package.json"])
     await cp(join(ROOT, part), join(copy, part), { recursive: true });
-  await symlink(join(ROOT, "node_modules"), join(copy, "node_modules"));
+  await symlink(join(ROOT, "node_modules"), join(copy, "node_modules"), "junction");
   const child = join(copy, "child.mjs");
   await cp(CHILD, child);
   return child;

@@ -1,10 +1,11 @@
 // Creating a data directory: its name is durable, and no extra access is needed to directories that already existed.
-import fs, { mkdirSync, realpathSync, symlinkSync } from "node:fs";
+import fs, { mkdirSync, symlinkSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { dirname, join, relative } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { DataDir } from "../../../src/storage/base/data-dir.ts";
 import { temporaryDirectory } from "../../support/directories.ts";
+import { IS_POSIX } from "../../support/suite.ts";
 
 /** Records the paths that are opened until the test ends. */
 function openedPaths(): string[] {
@@ -25,9 +26,9 @@ function openedPaths(): string[] {
 test.each(["absolute", "relative", "by way of a link"])(
   "only directories that gained an entry are synced: the path is %s",
   async (kind) => {
-    const parent = realpathSync(temporaryDirectory());
+    const parent = temporaryDirectory();
     mkdirSync(join(parent, "real"));
-    symlinkSync("real", join(parent, "link"));
+    symlinkSync("real", join(parent, "link"), "junction");
     const path = join(parent, kind === "by way of a link" ? "link" : "real", "some", "data");
     const opened = openedPaths();
     const dataDir = kind === "relative" ? relative(process.cwd(), path) : path;
@@ -35,6 +36,7 @@ test.each(["absolute", "relative", "by way of a link"])(
     await taken.close();
     const data = join(parent, "real", "some", "data");
     expect(taken.path).toBe(data);
-    expect(opened).toEqual([dirname(data), dirname(dirname(data))]);
+    // Windows cannot sync a directory.
+    expect(opened).toEqual(IS_POSIX ? [dirname(data), dirname(dirname(data))] : []);
   },
 );
