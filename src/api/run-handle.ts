@@ -239,8 +239,17 @@ export class RunHandle {
     const workflow = { name, version: checked.version ?? version };
     const input = await this.#dependencies.again(workflow, checked.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = checked;
-    const { keepSignals = true, queued = false, children = "restart" } = checked;
-    const request = { from, workflowId, workflowVersion, input, keepSignals, queued, children };
+    const { keepSignals = true, queued = false, children = "restart", afterFailure } = checked;
+    const request = {
+      from,
+      workflowId,
+      workflowVersion,
+      input,
+      keepSignals,
+      queued,
+      children,
+      afterFailure,
+    };
     return { request, bounds, workflow };
   }
 

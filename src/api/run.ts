@@ -25,7 +25,7 @@ import type {
   Updates,
 } from "./messages.ts";
 import type { MetadataInput } from "./metadata.ts";
-import { checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
+import { checkAfterFailure, checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
 import type { UpdateRun } from "./run-handle.ts";
 import type { BeginOptions } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
@@ -444,6 +444,12 @@ export interface ForkOptions extends CallOptions {
    * @defaultValue "restart": such a child starts over
    */
   children?: "restart" | "resume" | undefined;
+  /**
+   * What becomes of the steps that the run called and completed after its failure. `"keep"` suits the later items of a batch, which must
+   * not run again. `"repeat"` suits error handling in `catch` and `finally`. The option of a step or a scope wins. Not allowed with `from`.
+   * @defaultValue "keep", with a warning when the fork uses such a result
+   */
+  afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** Validates and returns the options of a fork. @throws {InvalidArgumentError} */
@@ -457,6 +463,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
       "keepSignals",
       "queued",
       "children",
+      "afterFailure",
       "callTimeout",
       "abortSignal",
     ],
@@ -474,6 +481,17 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   checkFlag("fork.keepSignals", keepSignals);
   checkFlag("fork.queued", queued);
   oneOf("fork.children", checked.children, ["restart", "resume"]);
+  if (
+    checkAfterFailure("fork.afterFailure", checked.afterFailure) !== undefined &&
+    from !== undefined
+  ) {
+    const expected = "omitted when from is set, which decides what runs again";
+    throw new InvalidArgumentError({
+      field: "fork.afterFailure",
+      expected,
+      found: describeValue(checked.afterFailure),
+    });
+  }
   if (version !== undefined) checkVersion(version, "fork.version");
   return checked;
 }

@@ -93,6 +93,8 @@ export interface ForkRequest {
   readonly queued: boolean;
   /** What becomes of failed and terminated children. */
   readonly children: "restart" | "resume";
+  /** Undefined if the caller has not chosen. */
+  readonly afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** The run that a call addresses. A null `runNumber` means the newest run of the workflow id. */

@@ -450,6 +450,28 @@ export class ForkRefusedError extends RaftworkError {
   }
 }
 
+/** A fork is blocked, because it has left the path of the old run and a kept result may belong to another call. */
+export class ForkMismatchError extends RaftworkError {
+  readonly code = "ERR_FORK_MISMATCH";
+  readonly retryable = false;
+  readonly workflowId: string;
+  /** Key of the call at which the fork stopped. */
+  readonly key: string;
+  /** A `from` for the next fork, with which it keeps no later result. */
+  readonly from: number;
+
+  constructor(details: { workflowId: string; key: string; reason: string; from: number }) {
+    const { workflowId, key, reason, from } = details;
+    super(
+      `Expected ${key} in the fork of ${JSON.stringify(workflowId)} to be the call that it was in the old run, found that ${reason}. ` +
+        `Fork with from: ${from} to run every later step again, also those that have completed. With ctx.map, each item keeps its own results`,
+    );
+    this.workflowId = workflowId;
+    this.key = key;
+    this.from = from;
+  }
+}
+
 /** The promise is already settled or has timed out. The call changed nothing. */
 export class PromiseSettledError extends RaftworkError {
   readonly code = "ERR_PROMISE_SETTLED";

@@ -20,8 +20,12 @@ import { activeStart, lastStart } from "./run-events.ts";
 
 /** The replay rules that every member with handlers has. */
 const HANDLER_RULES = rulesAt(LEVELS.markedPayloads);
-/** The statuses that start a handler. */
-export const HANDLED_ENDS: ReadonlySet<string> = new Set(["failed", "timedOut", "terminated"]);
+const HANDLED_ENDS: ReadonlySet<string> = new Set(["failed", "timedOut", "terminated"]);
+
+/** True if a run that ends with this status and command starts its handler. */
+export function startsHandler(status: RunStatusName, command: Command): boolean {
+  return HANDLED_ENDS.has(status) && !("isReplaced" in command && command.isReplaced === true);
+}
 
 /** Called when a run with the flag `hasFailureHandler` ends, before its history is packed. */
 export function enqueueFailureHandler(
@@ -29,7 +33,7 @@ export function enqueueFailureHandler(
   { status, command }: { readonly status: RunStatusName; readonly command: Command },
   changes: BatchChanges,
 ): void {
-  if (!HANDLED_ENDS.has(status)) return;
+  if (!startsHandler(status, command)) return;
   const ended = activeStart(run, changes);
   const handler = ended.onFailure && decodeFailureHandler(ended.onFailure);
   if (handler === undefined || handler === null) return;

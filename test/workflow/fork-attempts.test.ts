@@ -135,10 +135,9 @@ test.each([
       await expect(run.fork()).rejects.toMatchObject({ code: "ERR_FORK_REFUSED" });
       return;
     }
-    // The first fork may have undone what it did with that key.
+    // The copy had its own key, and the outcome of the first attempt is still unknown.
     await (await run.fork()).waitForCompletion();
-    expect(keys).toHaveLength(3);
-    expect(keys.slice(0, 2)).not.toContain(keys[2]);
+    expect(keys.slice(2)).toEqual([keys[0]]);
   },
 );
 

@@ -51,4 +51,6 @@ export const LEVELS = {
   forkRelatives: 5,
   /** `RunDelete.unmarks` and `isDecided`, with which a delete of several runs takes all of them or none. */
   wholeDeletes: 5,
+  /** `ForkInheritance.checks`. Older members would write the start without them, and not block the fork. */
+  forkChecks: 5,
 } as const;

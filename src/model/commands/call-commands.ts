@@ -27,6 +27,7 @@ import {
   tableForm,
 } from "./command-form.ts";
 import { decodeFailureHandler } from "./failure-handler.ts";
+import { checksFromWire, checksToWire, type ForkChecks } from "./fork-checks.ts";
 import { type QueueEntry, queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import type { SeqRange } from "./run-commands.ts";
 
@@ -128,6 +129,8 @@ export interface ForkInheritance {
   readonly patched: readonly string[];
   /** Paths of the sagas whose compensations it keeps while it finishes a clean-up. They do not complete. */
   readonly undone: readonly string[];
+  /** @defaultValue kept results are not checked */
+  readonly checks?: ForkChecks | undefined;
 }
 
 /** Until the function consumes the event `before`, it uses the random seed of this run. */
@@ -205,6 +208,8 @@ export interface Cancel extends ReasonedCall {
 /** Ends a run immediately, at a caller's request. */
 export interface TerminateCall extends ReasonedCall {
   readonly type: "Terminate";
+  /** The next fork replaces a blocked one, so the end starts no `onFailure` workflow. @defaultValue false */
+  readonly isReplaced?: boolean | undefined;
 }
 
 /** Pauses a run: it consumes no later events until a Resume. */
@@ -251,10 +256,10 @@ const MESSAGE_FIELDS = {
 
 const REASONED_FIELDS = { ...CALL_FIELDS, reason: text };
 
-const TERMINATE_CALL: MessageCodec<ReasonedCall> = messageCodec(
+const TERMINATE_CALL: MessageCodec<Omit<TerminateCall, "type">> = messageCodec(
   "Terminate",
   raftwork.Terminate,
-  REASONED_FIELDS,
+  { ...REASONED_FIELDS, isReplaced: optional(flag) },
 );
 
 /** Encodings of the external calls, by type. */
@@ -390,7 +395,12 @@ function originToWire({
   ...origin
 }: ForkOrigin): raftwork.ForkOrigin.$Properties {
   // The encoder only reads the arrays.
-  const rest = { inherited: (inherited ?? null) as raftwork.ForkInheritance.$Properties | null };
+  const checks = inherited?.checks && checksToWire(inherited.checks);
+  const rest = {
+    inherited: (inherited
+      ? { ...inherited, checks }
+      : null) as raftwork.ForkInheritance.$Properties | null,
+  };
   return { ...origin, ...rest, dice: [...dice], keepsIds: keepsIds === true ? true : null };
 }
 
@@ -411,6 +421,7 @@ function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkIn
     retracesUntil: wire.retracesUntil ? keyFromWire(wire.retracesUntil, field) : "",
     patched: (wire.patched ?? []).map((key) => keyFromWire(key, field)),
     undone: (wire.undone ?? []).map((path) => text(path, field)),
+    ...(wire.checks ? { checks: checksFromWire(wire.checks) } : null),
   };
 }
 

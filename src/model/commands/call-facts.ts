@@ -1,4 +1,4 @@
-/** What a history records about the call behind an outcome, and what a fork knows about the calls of its source. Both need rules 3. */
+/** What a history records about the call behind an outcome, under the rule `recordsCalls`. */
 import type { raftwork } from "../../gen/raftwork.js";
 import { choice, flag, text, uint32 } from "../wire/wire.ts";
 
@@ -18,7 +18,7 @@ export interface CallFacts {
   readonly follows: number;
   /** No later failure can have led to the call. Less than `after` in an item of a map or a handler, which catches only its own. */
   readonly seenThrough: number;
-  /** Set for a compensation: the key of the step that it undoes, the path of a graph's flow, or one of the `UNDOES_` constants. */
+  /** Set for a compensation: the key of the step that it undoes, or one of the `UNDOES_` constants. */
   readonly undoes?: string | undefined;
   /** True for the step that records a graph node's `canStart`. */
   readonly isGate?: boolean | undefined;

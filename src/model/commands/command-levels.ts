@@ -74,12 +74,13 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [6, 2],
     ]),
   ],
-  // Terminate: follow, workflow_name.
+  // Terminate: follow, workflow_name, is_replaced.
   [
     16,
     new Map([
       [6, 2],
       [7, 2],
+      [8, 5],
     ]),
   ],
   // RunComplete: all_seen.

@@ -326,7 +326,7 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
-  if (wire.call && !wire.calledAtMs) {
+  if (wire.call) {
     const call = callFactsFromWire(wire.call);
     if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome, call };
     return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, call };
@@ -334,16 +334,7 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   if (wire.calledAtMs) {
     const calledAtMs = uint64(wire.calledAtMs, "Checkpoint.calledAtMs");
     const took = tookMs === 0 ? null : { tookMs };
-    return {
-      type: "Checkpoint",
-      workflowId,
-      runId,
-      key,
-      outcome,
-      ...took,
-      calledAtMs,
-      ...(wire.call && { call: callFactsFromWire(wire.call) }),
-    };
+    return { type: "Checkpoint", workflowId, runId, key, outcome, ...took, calledAtMs };
   }
   if (tookMs === 0) return { type: "Checkpoint", workflowId, runId, key, outcome };
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };

@@ -110,7 +110,7 @@ interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly engine: QueryCallsOptions["engine"] & {
     retry(run: RunName): boolean;
     awaitsStep(run: ActiveRun, key: string): boolean;
-    readonly runStatus: Pick<RunStatusReader, "blockingError">;
+    readonly runStatus: Pick<RunStatusReader, "blockingError" | "inspect">;
   };
 }
 
@@ -158,7 +158,13 @@ export class GroupCalls implements WorkflowService {
   }
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
-    const options = { ...this.#callOptions(bounds), forks: this.#forks };
+    const end = (call: CallCommand, left: CallBounds): Promise<void> => this.#control(call, left);
+    const options = {
+      ...this.#callOptions(bounds),
+      forks: this.#forks,
+      engine: this.#options.engine,
+      end,
+    };
     return forkRun({ ...request, target }, bounds, options);
   }
 

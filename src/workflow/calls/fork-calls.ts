@@ -8,12 +8,11 @@ import {
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
 import type { CommandResult } from "../../machine/effects.ts";
-import { HANDLED_ENDS } from "../../machine/failure-handlers.ts";
+import { startsHandler } from "../../machine/failure-handlers.ts";
 import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
-import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { rulesAt, rulesOf } from "../../model/base/replay-rules.ts";
 import {
   type EarlierSeed,
@@ -24,22 +23,41 @@ import {
   type RunStart,
   type SeqRange,
   START_KEY,
+  type TerminateCall,
 } from "../../model/commands/command.ts";
 import { isNoHandler, nextFailureHandler } from "../../model/commands/failure-handler.ts";
+import { keyOwnerIn } from "../../model/commands/fork-checks.ts";
+import { levelOfAll } from "../../model/commands/members.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
-import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
 import { startsImmediately } from "../execution/function-execution.ts";
 import type { Registry } from "../execution/registry.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
-import { type EventSummary, isInterruption, isMessage, readSourceHistory } from "./fork-events.ts";
-import { type ForkPlan, type ForkSource, planFork, repeatedKeys } from "./fork-plan.ts";
-import { ancestorsOf, checkSuccessor, isRepaired, relativesOf } from "./fork-relatives.ts";
+import {
+  type EventSummary,
+  hasFailed,
+  isCompensation,
+  isInterruption,
+  isMessage,
+  readSourceHistory,
+  terminationAt,
+} from "./fork-events.ts";
+import { withGuessedFacts } from "./fork-guesses.ts";
+import { type ForkPlan, owedCompensations, planFork, repeatedKeys } from "./fork-plan.ts";
+import {
+  ancestorsOf,
+  asReplaced,
+  checkSuccessor,
+  isRepaired,
+  relativesOf,
+} from "./fork-relatives.ts";
+import { sagaOf } from "./fork-undo.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
@@ -79,7 +97,11 @@ type PrepareOptions = Pick<
 export async function forkRun(
   { target, ...request }: ForkRequest & { readonly target: RunTarget },
   bounds: CallBounds,
-  options: ForkCallOptions & { readonly forks: Set<PendingFork> },
+  options: ForkCallOptions & {
+    readonly forks: Set<PendingFork>;
+    readonly engine: { readonly runStatus: Pick<RunStatusReader, "inspect"> };
+    readonly end: (call: TerminateCall, bounds: CallBounds) => Promise<void>;
+  },
 ): Promise<RunName> {
   const from = options.scheduler.now();
   await options.caughtUp();
@@ -101,12 +123,27 @@ export async function forkRun(
   const fork = async (): Promise<RunName> => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
     for (;;) {
+      const active = options.applyLoop.machine.activeRun(workflowId);
+      // This node knows that a fork is blocked once it has replayed it.
+      if (active !== undefined && workflowId === target.workflowId)
+        await options.engine.runStatus.inspect(active);
       const source = foundRun(options.applyLoop.machine, target);
       const relatives = await relativesOf(source, request, options);
       if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
       const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
       const command = { ...prepared.command, relatives };
       const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
+      const newest = options.applyLoop.machine.findRun(workflowId);
+      if (workflowId === source.workflowId && newest && asReplaced(newest, options) !== newest) {
+        // The plan is not refused, so the blocked fork may go. Its end shows which attempts were in flight, so the plan is made again.
+        const call = { workflowId, runNumber: newest.runNumber, requestId: options.ids.id16() };
+        const reason = "it was blocked, and the next fork replaces it";
+        await options.end(
+          { type: "Terminate", ...call, reason, isReplaced: true },
+          { ...bounds, timeoutMs },
+        );
+        continue;
+      }
       const forked = await proposeFork({ ...prepared, command }, { ...bounds, timeoutMs }, options);
       // Number 0 stands for a stale plan. The deadline of the proposal ends the loop.
       if (forked.runNumber > 0) return forked;
@@ -118,7 +155,11 @@ export async function forkRun(
 }
 
 /** What a fork would do, by operation key. */
-export interface ForkRepeats extends Pick<ForkPlan, "openChildren"> {
+export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailure"> {
+  /** The steps that failed or did not end, and run again under a new idempotency key. */
+  readonly newKeys: readonly string[];
+  /** The compensations that have failed, and that it does not retry. */
+  readonly owed: readonly string[];
   /** The completed steps and accepted calls that it makes again. */
   readonly repeated: readonly string[];
   /** True if the end of the run has started an `onFailure` workflow. */
@@ -136,12 +177,32 @@ export async function previewFork(
   else if (options.applyLoop.machine.activeRun(workflowId) !== undefined)
     throw new WorkflowAlreadyStartedError({ workflowId, status: "running" });
   const requestId = options.ids.id16();
-  const { events, plan } = await prepareFork(run, { ...request, workflowId, requestId }, options);
+  const { events, plan, command } = await prepareFork(
+    run,
+    { ...request, workflowId, requestId },
+    options,
+  );
   const start = options.reader.eventAt(run, 0)?.command;
-  const { onFailure } = start?.type === "RunStart" ? start : {};
+  const { onFailure, forkedFrom } = start?.type === "RunStart" ? start : {};
   const isHandled =
-    HANDLED_ENDS.has(run.status) && onFailure !== undefined && !isNoHandler(onFailure);
-  return { repeated: repeatedKeys(events, plan), openChildren: plan.openChildren, isHandled };
+    run.status !== "running" &&
+    onFailure !== undefined &&
+    !isNoHandler(onFailure) &&
+    startsHandler(run.status, options.reader.lastCommand(run));
+  const taken = [...events.slice(0, plan.place), ...plan.kept];
+  const ended = new Set(taken.filter(({ type }) => type === "Checkpoint").map(({ key }) => key));
+  const failed = events.filter((event) => event.isStep && hasFailed(event)).map(({ key }) => key);
+  const repeated = repeatedKeys(events, plan);
+  for (const key of repeated) ended.add(key);
+  const ownerBefore = keyOwnerIn(forkedFrom?.inherited?.keyOwners ?? []);
+  const ownerAfter = keyOwnerIn(command.start.forkedFrom.inherited?.keyOwners ?? []);
+  const isNew = (key: string): boolean =>
+    Buffer.compare(ownerBefore(key) ?? run.runId, ownerAfter(key) ?? command.start.runId) !== 0;
+  const tried = new Set([...failed, ...(run.startedSteps ?? [])]);
+  const newKeys = [...tried].filter((key) => !ended.has(key) && isNew(key));
+  const owed = owedCompensations(taken).flatMap(({ key }) => (ended.has(key) ? [key] : []));
+  const { openChildren, afterFailure } = plan;
+  return { repeated, openChildren, afterFailure, newKeys, owed, isHandled };
 }
 
 /**
@@ -157,7 +218,8 @@ export async function childFork(
   const same = { from: null, workflowId, workflowVersion: null, input: null };
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
   const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
-  return forkAt(prepared, LEVELS.forkInheritance);
+  const level = levelOfAll(options.applyLoop.machine.members().members);
+  return forkAt(prepared, Math.max(level, LEVELS.forkInheritance));
 }
 
 /** Returns the updates that a fork has taken over under a new id, because their callers had their results. */
@@ -200,20 +262,28 @@ interface PlannedFork {
 
 async function prepareFork(
   run: RunView,
-  request: PlannedFork["request"],
+  asked: PlannedFork["request"],
   options: PrepareOptions,
 ): Promise<PreparedFork> {
-  const { start, events } = await readSourceHistory(run, options.reader);
+  const { start, events: read } = await readSourceHistory(run, options.reader);
+  const isSuccessor = asked.workflowId === run.workflowId;
+  const { status } = isSuccessor ? asReplaced(run, options) : run;
+  const all = status === run.status ? read : [...read, terminationAt(read.length)];
+  const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);
+  // The retry of a compensation keeps what came after it, as a fork without `from` does.
+  const isRetry = owedCompensations(events).some(({ key }) => key === asked.from);
+  const request = isRetry ? { ...asked, from: null } : asked;
+  if (isRetry && isSuccessor) await checkSuccessor(run, request, options);
   const isDefault = request.from === null;
-  const graph = isDefault ? graphOf(start, events) : null;
   const copiedThrough = start.forkedFrom?.copiedThrough ?? 0;
   const hasSameInput = request.input === null || Buffer.compare(request.input, start.input) === 0;
   const repaired = new Set(
     events.filter((event) => isDefault && isRepaired(event, options)).map(({ key }) => key),
   );
   const answeredBefore = answeredUpdates(run, { start, events }, options);
-  const source = { ...run, events, graph, copiedThrough, repaired, answeredBefore };
-  const plan = planFork(source, { ...request, hasSameInput });
+  const checks = start.forkedFrom?.inherited?.checks;
+  const source = { ...run, status, events, checks, copiedThrough, repaired, answeredBefore };
+  const plan = planFork(source, { ...asked, hasSameInput });
   const runId = options.ids.id16();
   const command = commandOf({ run, start, events, plan, request, runId, hasSameInput }, options);
   const keepsOutcomes = plan.kept.some(({ type, key }) => key !== "" && type !== "ChildEnded");
@@ -308,8 +378,13 @@ function forkAt(
   // Copied and kept events need the rules under which they were made.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
   const forkedFrom = { ...start.forkedFrom, keepsIds: true };
-  if (knownLevel >= LEVELS.forkInheritance || needsInheritance)
+  // Guesses about the old calls must not pass for records under newer rules.
+  const isGuessed = rulesOf(start.rules).recordsCalls !== rulesOf(command.start.rules).recordsCalls;
+  if (knownLevel >= LEVELS.forkChecks && !isGuessed)
     return { ...command, start: { ...start, forkedFrom } };
+  const inherited = forkedFrom.inherited && { ...forkedFrom.inherited, checks: undefined };
+  if (knownLevel >= LEVELS.forkInheritance || needsInheritance)
+    return { ...command, start: { ...start, forkedFrom: { ...forkedFrom, inherited } } };
   const plain = { ...forkedFrom, inherited: undefined };
   if (knownLevel >= LEVELS.nestedStart)
     return { ...command, start: { ...start, forkedFrom: plain } };
@@ -353,14 +428,16 @@ function inheritance(planned: PlannedFork): ForkInheritance {
   const later = events.slice(plan.place);
   const isLinked = isSuccessor && (isDefault || plan.place > 1);
   const settled = events.filter(({ type }) => type === "PromiseSettled").map(({ key }) => key);
-  const carried = new Set([...events.slice(0, plan.place), ...plan.kept].map(({ key }) => key));
-  const undoing = new Set(Array.from(carried, compensatedSaga));
+  const taken = [...events.slice(0, plan.place), ...plan.kept];
+  const carried = new Set(taken.map(({ key }) => key));
+  const undoing = new Set(taken.filter(isCompensation).map(sagaOf));
   const links = {
     linkedRuns: isLinked ? [...(before?.linkedRuns ?? []), run.runNumber] : [],
     linkedIds: isLinked ? [...(before?.linkedIds ?? []), run.runId] : [],
     spentLinks: isLinked
       ? [...(before?.spentLinks ?? []), ...settled.filter((key) => !carried.has(key))]
       : [],
+    checks: plan.checks,
     resumesChildren: request.children === "resume",
     isFirst: isDefault && request.workflowId === run.workflowId && run.forkedTo === undefined,
     retracesUntil: plan.retracesUntil ?? (isDefault ? (before?.retracesUntil ?? "") : ""),
@@ -373,9 +450,8 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     ],
   };
   if (!isDefault) return { ...links, keyOwners: [], interrupted: [], startedBefore: 0 };
-  // An earlier fork may have used the keys, and without its signals a key may mean another step.
-  const keepsKeys =
-    isSuccessor && run.forkedTo === undefined && (request.keepSignals || !later.some(isMessage));
+  // Without its signals a key may mean another step.
+  const keepsKeys = isSuccessor && (request.keepSignals || !later.some(isMessage));
   const owners =
     before?.keyOwners[0]?.path === "" ? before.keyOwners : [{ path: "", runId: run.runId }];
   const renewed = new Set(plan.renewed);
@@ -414,17 +490,6 @@ function startedBefore({
   if (pause?.type === "Pause" && pause.seq < place) return pause.seq;
   if (status === "failed" && place === events.length - 1) return place - 1;
   return place + kept.length + (place > 1 ? 1 : 0);
-}
-
-/** Recognizes a graph by the input of its interpreter (graph/define-graph.ts). */
-function graphOf({ input }: RunStart, events: readonly EventSummary[]): ForkSource["graph"] {
-  if (!events.some(({ key }) => key.startsWith("undo#"))) return null;
-  const decoded = decodeWithoutTypes(input, "input") as
-    | { keepsDeadLetters?: unknown; renewal?: { done: unknown[] } }
-    | null
-    | undefined;
-  if (decoded?.keepsDeadLetters === undefined) return null;
-  return { undoesEarlierRuns: (decoded.renewal?.done.length ?? 0) > 0 };
 }
 
 function rangesOf(events: readonly EventSummary[]): SeqRange[] {

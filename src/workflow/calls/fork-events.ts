@@ -2,6 +2,7 @@
 
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
+import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import {
   type Command,
   decodeCommand,
@@ -20,7 +21,20 @@ export interface EventSummary {
   readonly type: Command["type"];
   /** Operation key; empty if it has none. */
   readonly key: string;
-  /** Machine time in ms. */
+  readonly isStep: boolean;
+  /** True for an outcome that an earlier run made, and this one has kept. */
+  readonly isForeign: boolean;
+  /** As in `CallFacts`. Without facts, it counts as made after the event before it, and follows nothing. */
+  readonly after: number;
+  readonly follows: number | null;
+  readonly seenThrough: number;
+  /** Null unless it is a compensation. */
+  readonly undoes: readonly string[] | null;
+  readonly isGate: boolean;
+  readonly afterFailure: AfterFailure | undefined;
+  /** Keys of the operations whose errors ended the run; empty for other events, and if they are not recorded. */
+  readonly failedBy: readonly string[];
+  /** Machine time in ms. Only guesses use it. */
   readonly time: number;
   /** When the step was called, or else when the attempt that this event ends started; equal to `time` if unknown. */
   readonly startedAt: number;
@@ -43,13 +57,22 @@ export interface EventSummary {
 }
 
 /** Matches the key of a step. */
-export const STEP: RegExp = /(?:^|\/)step:[^/]*$/;
+const STEP: RegExp = /(?:^|\/)step:[^/]*$/;
 /** Matches the key of a validator's verdict on an update. */
 const VERDICT = /^condition:[^/]*$/;
 const ACCEPTED: ReadonlySet<string | null> = new Set(["started", "existing", "done"]);
 
 /** Summarizes an event. */
-export function summarize({ seq, machineTime: time, command }: RunEvent): EventSummary {
+export function summarize(
+  { seq, machineTime: time, command }: RunEvent,
+  isForeign = false,
+): EventSummary {
+  const { type } = command;
+  const key = "key" in command ? command.key : "";
+  const hasFacts = type === "Checkpoint" || type === "StepAttemptFailed" || type === "Sent";
+  const facts = hasFacts ? command.call : undefined;
+  // The positions of a kept outcome are those of another history.
+  const own = isForeign ? undefined : facts;
   const tookMs = "tookMs" in command ? (command.tookMs ?? 0) : 0;
   const isUpdate = command.type === "Update" || command.type === "UpdateCompleted";
   const end =
@@ -58,8 +81,17 @@ export function summarize({ seq, machineTime: time, command }: RunEvent): EventS
       : null;
   return {
     seq,
-    type: command.type,
-    key: "key" in command ? command.key : "",
+    type,
+    key,
+    isStep: STEP.test(key),
+    isForeign,
+    after: own?.after ?? seq - 1,
+    follows: own?.follows ?? null,
+    seenThrough: own?.seenThrough ?? seq - 1,
+    undoes: facts?.undoes === undefined ? null : [facts.undoes],
+    isGate: facts?.isGate === true,
+    afterFailure: facts?.afterFailure,
+    failedBy: (type === "RunFail" ? command.failedBy : undefined) ?? [],
     time,
     startedAt: (command.type === "Checkpoint" ? command.calledAtMs : undefined) ?? time - tookMs,
     failure: failureIn(end ?? command),
@@ -71,6 +103,17 @@ export function summarize({ seq, machineTime: time, command }: RunEvent): EventS
     runId: "runId" in command ? command.runId : undefined,
     childEnd: end,
   };
+}
+
+/** Returns the event that would terminate a run. */
+export function terminationAt(seq: number): EventSummary {
+  const command = {
+    type: "Terminate",
+    workflowId: "",
+    runId: new Uint8Array(),
+    reason: "",
+  } as const;
+  return summarize({ seq, machineTime: 0, historyBytes: 0, command });
 }
 
 function outcomeIn(command: Command): string | null {
@@ -101,14 +144,59 @@ export function isMessage({ type }: EventSummary): boolean {
 }
 
 /** True for a step that succeeded, and for a call that another run accepted. */
-export function isEffect({ type, key, failure, outcome }: EventSummary): boolean {
+export function isEffect({ type, isStep, failure, outcome }: EventSummary): boolean {
   if (type === "Sent") return ACCEPTED.has(outcome);
-  return type === "Checkpoint" && failure === null && STEP.test(key);
+  return type === "Checkpoint" && failure === null && isStep;
 }
 
 /** True for the failure of a step whose outcome is unknown. */
 export function isInterruption({ type, failure }: EventSummary): boolean {
   return type === "Checkpoint" && failure?.code === "ERR_STEP_INTERRUPTED";
+}
+
+/** True for the failure of a step or an attempt that may have had its effect, because it was interrupted or timed out. */
+export function isUnknown(event: EventSummary): boolean {
+  const { type, failure } = event;
+  const code = (type === "Checkpoint" ? failure?.cause : failure)?.code;
+  const isTimeout = code === "ERR_STEP_TIMEOUT" || code === "ERR_HEARTBEAT_TIMEOUT";
+  return isInterruption(event) || (event.isStep && isTimeout);
+}
+
+/** True for the outcome or the failed attempt of a compensation. */
+export function isCompensation({ undoes }: EventSummary): boolean {
+  return undoes !== null;
+}
+
+/** True when the timeout of a scope fires. */
+export function isScopeTimeout({ type, key }: EventSummary): boolean {
+  return type === "TimerFired" && key.startsWith("scope:", key.lastIndexOf("/") + 1);
+}
+
+/** Returns the name of the operation with this key. */
+export function nameOf(key: string): string {
+  return key.slice(key.indexOf(":", key.lastIndexOf("/") + 1) + 1, key.lastIndexOf("#"));
+}
+
+/** True if two errors read the same. */
+export function isSameFailure(one: Failure | null, other: Failure | null): boolean {
+  if (one === null || other === null) return false;
+  return one.name === other.name && one.message === other.message && one.code === other.code;
+}
+
+/** Goes back from the failure at `seq` over the matching failures before it, as long as the function called nothing else after them. */
+export function firstOfParallel(
+  events: readonly EventSummary[],
+  seq: number,
+  matches: (event: EventSummary) => boolean,
+): number {
+  let first = seq;
+  let calledAfter = -1;
+  for (const event of events.slice(0, seq).toReversed()) {
+    if (calledAfter >= event.seq) break;
+    if (matches(event)) first = event.seq;
+    else calledAfter = Math.max(calledAfter, event.after);
+  }
+  return first;
 }
 
 /** True for the failure of an operation, or of an attempt. */
@@ -141,7 +229,11 @@ export async function readSourceHistory(
         const { metadata, trace } = first.forkedFrom === undefined ? command : first;
         start = { ...first, input: command.input, metadata, trace };
       }
-      events.push(summarize(event));
+      const isFork = start?.forkedFrom?.inherited !== undefined;
+      const maker = start?.forkedFrom?.dice.find(({ before }) => event.seq <= before) ?? run;
+      const isOther =
+        isFork && "runId" in command && Buffer.compare(command.runId, maker.runId) !== 0;
+      events.push(summarize(event, isOther && event.seq > 0));
     }
   }
   invariant(start !== null, () => `${workflowId} has a history that does not start with RunStart`);

@@ -1,29 +1,44 @@
 /**
- * A fork that goes back before an undone step must take the path of the old run again, or it gives kept results to the wrong calls. It
- * gets its kept messages at once, and its steps take other times. This file finds the histories in which that can change the path.
+ * A fork must take the path of the old run again, or it gives kept results to the wrong calls. It gets its kept messages at once, and its
+ * steps take other times. This file finds the histories in which that is known to be unsafe, and describes the old path for the checks that
+ * the fork makes while it runs.
  */
 import { scopeOfKey } from "../../model/base/operation-key.ts";
-import { type EventSummary, isEffect, isMessage } from "./fork-events.ts";
+import {
+  type ForkChecks,
+  type OldCall,
+  START_CALL,
+  shapeOf,
+} from "../../model/commands/fork-checks.ts";
+import {
+  type EventSummary,
+  hasFailed,
+  isCompensation,
+  isEffect,
+  isMessage,
+} from "./fork-events.ts";
 
 const GRAPH_SIGNALS: ReadonlySet<string> = new Set(["discardNode", "retryNode"]);
 
 /**
  * Returns why the fork may take another path; null if it does not.
  * @param later The events from the fork point on.
+ * @param retried A compensation that runs again.
  */
 export function unclearPath(
   later: readonly EventSummary[],
   kept: readonly EventSummary[],
   failedAt: number,
+  retried?: EventSummary,
 ): string | null {
   const retraced = later.filter(({ seq }) => seq < failedAt);
   const isKept = new Set(kept);
-  const undone = retraced.find((event) => isEffect(event) && !isKept.has(event));
+  const undone = retried ?? retraced.find((event) => isEffect(event) && !isKept.has(event));
   if (undone === undefined) return null;
   const messages = kept.filter((event) => isMessage(event) && event.seq > undone.seq);
   // The old run accepted these in a state that the fork has not reached when it gets them.
   const early = messages.find(({ type, name }) => type === "Update" || GRAPH_SIGNALS.has(name));
-  if (early !== undefined) return `${describe(early)} came after ${undone.key}, which was undone`;
+  if (early !== undefined) return `${describe(early)} came after ${undone.key}, which runs again`;
   const effects = kept.filter(isEffect);
   const timer = retraced.find((event) => event.type === "TimerFired" && !isKept.has(event));
   if (timer !== undefined && effects.some(({ seq }) => seq > timer.seq)) {
@@ -44,7 +59,7 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
     if (group === undefined) namesakes.set(baseOf(call), [call]);
     else group.push(call);
   }
-  /** By scope: the time at which the first of two parallel steps in it ended. */
+  /** By scope: the seq at which the first of two parallel steps in it ended. */
   const raced = new Map<string, number>();
   for (const group of namesakes.values()) {
     const effect = group.find((call) => kept.has(call) && isEffect(call));
@@ -52,21 +67,152 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
     const scope = scopeOfKey(effect.key);
     const since = raced.get(scope) ?? racedAt(calls, scope, kept);
     raced.set(scope, since);
-    if (group.some(({ startedAt }) => startedAt >= since)) return effect.key;
+    if (group.some(({ after }) => after >= since)) return effect.key;
   }
   return null;
 }
 
-/** Returns when a step of the scope first ended beside another, where one of the two was undone; Infinity if none did. */
+/** Returns the seq at which a step of the scope first ended beside another, where one of the two was undone; Infinity if none did. */
 function racedAt(calls: readonly EventSummary[], scope: string, kept: Set<EventSummary>): number {
   const steps = calls.filter((call) => isEffect(call) && call.key.startsWith(scope));
   const first = steps.find((one, at) => {
     const next = steps[at + 1];
-    return next !== undefined && next.startedAt < one.time && !(kept.has(one) && kept.has(next));
+    return next !== undefined && next.after < one.seq && !(kept.has(one) && kept.has(next));
   });
-  return first?.time ?? Infinity;
+  return first?.seq ?? Infinity;
 }
 
 function describe({ type, name, key }: EventSummary): string {
   return name === "" ? `the settlement of ${key}` : `${type.toLowerCase()} ${JSON.stringify(name)}`;
+}
+
+/** A history, and the checks of its run if that is a fork. */
+interface OldRun {
+  readonly events: readonly EventSummary[];
+  readonly checks?: ForkChecks | undefined;
+}
+
+/** An old call that names the one it follows by its key. */
+type Link = Omit<OldCall, "follows"> & { readonly follows: string | null };
+
+/** Returns the calls of a run and of the runs before it, by key. */
+function linksOf({ events, checks }: OldRun): Map<string, Link> {
+  const links = new Map<string, Link>();
+  for (const call of checks?.calls ?? [])
+    links.set(call.key, { ...call, follows: call.follows?.key ?? null });
+  for (const { key, after, follows } of events) {
+    if (follows === null) continue;
+    const [before, turn] = [events[follows], events[after]];
+    const isWait = turn?.type === "TimerFired" || turn?.type === "ChildEnded";
+    const isCall = before?.type === "Checkpoint" || before?.type === "Sent";
+    links.set(key, {
+      key,
+      // The later rounds of a step that failed in an earlier run may still be ahead.
+      fate: links.get(key)?.fate === "failed" ? "failed" : "other",
+      follows: follows === 0 ? START_CALL : isCall ? before.key : null,
+      waitedFor: isWait ? turn.key : "",
+    });
+  }
+  return links;
+}
+
+/** Returns the keys of the results from after an earlier failure that a fork has kept, and had not passed when it failed itself. */
+export function unreachedAfterFailure(run: OldRun, failedAt: number): Set<string> {
+  const calls = run.checks?.calls ?? [];
+  const unreached = new Set(
+    calls.filter(({ fate }) => fate === "afterFailure").map(({ key }) => key),
+  );
+  if (unreached.size === 0) return unreached;
+  const links = linksOf(run);
+  for (const { key, after, follows } of run.events) {
+    if (follows === null || after >= failedAt) continue;
+    for (let link = links.get(key); link !== undefined; link = links.get(link.follows ?? "")) {
+      links.delete(link.key);
+      unreached.delete(link.key);
+    }
+  }
+  return unreached;
+}
+
+/** What a plan says about the calls of the old run. */
+interface CallFates {
+  readonly place: number;
+  readonly kept: readonly EventSummary[];
+  readonly unknown: readonly string[];
+  readonly afterFailure: readonly string[];
+  readonly isChosen: boolean;
+}
+
+/** Returns the old calls whose effects stand or that failed, with those that they follow. Undefined if no effect stands. */
+export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
+  const { place, isChosen } = plan;
+  const isKept = new Set(plan.kept);
+  const links = linksOf(run);
+  const fates = new Map<string, OldCall["fate"]>();
+  for (const { key, fate } of links.values()) if (fate === "failed") fates.set(key, fate);
+  for (const event of run.events) {
+    const { seq, key, type } = event;
+    // Compensations run in the order of their saga, whatever its branches do.
+    if (!links.has(key) || isCompensation(event) || event.isGate) continue;
+    const isHeld = seq < place ? event.isForeign : isKept.has(event);
+    if (isHeld && type !== "ChildEnded") fates.set(key, "kept");
+    // A child that has failed keeps its start if the fork adopts it.
+    else if (seq >= place && !isHeld && hasFailed(event))
+      fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
+  }
+  for (const key of plan.unknown) fates.set(key, "unknown");
+  for (const key of plan.afterFailure)
+    if (fates.get(key) === "kept") fates.set(key, "afterFailure");
+  if ([...fates.values()].every((fate) => fate === "failed")) return undefined;
+  const isOwn = ({ type, isForeign }: EventSummary): boolean =>
+    type !== "StepAttemptFailed" && !isForeign;
+  const isCopied = new Set(
+    run.events
+      .slice(0, place)
+      .filter(isOwn)
+      .map(({ key }) => key),
+  );
+  const calls = new Map<string, OldCall>();
+  for (const first of fates.keys()) {
+    const chain = new Set<string>();
+    let key: string | null = first;
+    for (; key !== null && !calls.has(key) && !chain.has(key); ) {
+      chain.add(key);
+      // The fork passes the copied events as they are.
+      key = isCopied.has(key) ? null : (links.get(key)?.follows ?? null);
+    }
+    let follows = calls.get(key ?? "") ?? null;
+    for (const one of [...chain].toReversed()) {
+      const waitedFor = links.get(one)?.waitedFor ?? "";
+      follows = { key: one, fate: fates.get(one) ?? "other", follows, waitedFor };
+      calls.set(one, follows);
+    }
+  }
+  const pastEnds = isChosen ? [] : pastEndsOf([...calls.values()], run.events);
+  return { calls: [...calls.values()], pastEnds, isChosen };
+}
+
+/**
+ * Finds the loops whose later rounds are kept, and returns the key or scope of the round after the last. A fork that gets there makes more
+ * calls than the old run did. That may be new items, or a second call of that name in each round, which has shifted the results.
+ */
+function pastEndsOf(calls: readonly OldCall[], events: readonly EventSummary[]): string[] {
+  const isFailed = ({ fate }: OldCall): boolean => fate === "failed" || fate === "unknown";
+  const failed = new Map(calls.filter(isFailed).map(({ key }) => [shapeOf(key), key.split("/")]));
+  const ends = new Map<string, number>();
+  for (const { key, fate } of calls) {
+    const other = fate === "afterFailure" ? failed.get(shapeOf(key)) : undefined;
+    if (other === undefined) continue;
+    const parts = key.split("/");
+    const round = parts.slice(0, parts.findIndex((part, at) => part !== other[at]) + 1).join("/");
+    ends.set(round.slice(0, round.lastIndexOf("#") + 1), 0);
+  }
+  for (const { key } of ends.size === 0 ? [] : events) {
+    for (const { 1: count, index } of key.matchAll(/#(\d+)/g)) {
+      const counter = key.slice(0, index + 1);
+      const end = ends.get(counter);
+      if (end !== undefined) ends.set(counter, Math.max(end, Number(count) + 1));
+    }
+  }
+  return Array.from(ends, ([counter, end]) => `${counter}${end}`);
 }

@@ -5,22 +5,29 @@
  * cannot tell them apart, the fork is refused.
  *
  * The fork point is the seq of the first event that is not copied. Later events that are kept settle the operation with their key,
- * whenever the fork's function creates it (execution/fork-memory.ts).
+ * whenever the fork's function creates it (execution/fork-memory.ts), if that is the same call (execution/fork-check.ts).
  */
 
 import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, InvalidArgumentError } from "../../errors/index.ts";
 import { FORK_EVENTS_MAX } from "../../model/base/limits.ts";
 import type { RunStatusName } from "../../model/base/names.ts";
+import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
+import type { ForkChecks } from "../../model/commands/fork-checks.ts";
 import {
-  compensatedSaga,
-  isChildKey,
-  pathsAround,
-  scopeOfKey,
-} from "../../model/base/operation-key.ts";
-import type { Failure } from "../../model/commands/command.ts";
-import { type EventSummary, hasFailed, isEffect, isMessage, STEP } from "./fork-events.ts";
-import { unclearPath } from "./fork-path.ts";
+  type EventSummary,
+  firstOfParallel,
+  hasFailed,
+  isCompensation,
+  isEffect,
+  isMessage,
+  isSameFailure,
+  isScopeTimeout,
+  isUnknown,
+} from "./fork-events.ts";
+import { guessFailure } from "./fork-guesses.ts";
+import { checksOf, unclearPath, unreachedAfterFailure } from "./fork-path.ts";
+import { redoOf, sagaOf, type UndoneSaga, undoneSagas } from "./fork-undo.ts";
 
 /** The run that is forked. */
 export interface ForkSource {
@@ -33,8 +40,10 @@ export interface ForkSource {
   readonly repaired: ReadonlySet<string>;
   /** The updates whose callers have their results from an earlier run. No fork drops them. */
   readonly answeredBefore: ReadonlySet<string>;
-  /** Null unless the run is a graph. `undoesEarlierRuns`: it carries compensations of the runs that it continues. */
-  readonly graph: { readonly undoesEarlierRuns: boolean } | null;
+  /** Keys of the steps whose attempts were in flight at its end. */
+  readonly startedSteps?: readonly string[] | undefined;
+  /** Its own checks, if it is a fork. */
+  readonly checks?: ForkChecks | undefined;
 }
 
 /** Where a fork resumes, and with what. */
@@ -50,25 +59,30 @@ export interface ForkPlan {
   readonly undone: readonly string[];
   /** Key of the last kept effect before the failure. */
   readonly retracesUntil: string | undefined;
+  /** Keys of the kept results from after the failure whose steps have no `afterFailure`. */
+  readonly afterFailure: readonly string[];
+  /** Undefined if the fork has nothing to check. */
+  readonly checks: ForkChecks | undefined;
 }
 
-type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children"> & {
+type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children" | "afterFailure"> & {
   readonly hasSameInput: boolean;
 };
 
 /** The result of reading the outcomes around a fork point. */
-interface Resumption extends Pick<ForkPlan, "place" | "renewed"> {
+interface Resumption extends Partial<Pick<ForkPlan, "renewed" | "undone" | "afterFailure">> {
+  readonly place: number;
   readonly keeps: (event: EventSummary) => boolean;
   /** Where the run failed, if the fork goes back before that. */
   readonly failedAt?: number;
-  readonly undone?: readonly string[];
+  /** The compensation that `from` names. */
+  readonly retried?: EventSummary;
 }
 
 /** Maximum number of keys that an error lists. */
 const LISTED_KEYS_MAX = 10;
 /** The first value of a variable may come from a step. */
 const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
-const SCOPE_TIMER = /(?<=^|\/)scope:([^/]*)$/;
 const IN_UPDATE = /(?:^|\/)update:/;
 const SLEEP = /(?:^|\/)sleep#\d+$/;
 
@@ -78,17 +92,41 @@ const SLEEP = /(?:^|\/)sleep#\d+$/;
  * @throws {ForkRefusedError}
  */
 export function planFork(source: ForkSource, choices: Choices): ForkPlan {
+  const { workflowId, events } = source;
+  const resumed = resumption(source, choices);
+  const { place, retried, failedAt = 0, undone = [], afterFailure = [] } = resumed;
+  const from = retried === undefined ? choices.from : null;
+  const { kept, openChildren } = keptEvents(source, { ...choices, from }, resumed);
+  const refused = { workflowId, index: place };
+  const unclear = unclearPath(
+    events.slice(place),
+    kept,
+    retried ? events.length : failedAt,
+    retried,
+  );
+  if (unclear !== null) throw new ForkRefusedError({ ...refused, unclear });
+  if (source.status === "running" && openChildren.length > 0)
+    throw new ForkRefusedError({ ...refused, openChildren });
+  const count = place + kept.length;
+  if (count > FORK_EVENTS_MAX)
+    throw new ForkRefusedError({ ...refused, events: count, eventsMax: FORK_EVENTS_MAX });
+  const { failed, unknown } =
+    from === null ? unfinishedSteps(source, resumed) : { failed: [], unknown: [] };
+  const renewed = [...(resumed.renewed ?? []), ...failed];
+  const retracesUntil = kept.findLast((one) => one.seq < failedAt && isEffect(one))?.key;
+  const isChosen = choices.afterFailure !== undefined || from !== null;
+  const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen });
+  return { place, kept, openChildren, renewed, undone, retracesUntil, afterFailure, checks };
+}
+
+/** Returns the events from the fork point on that the fork receives, and the children that are open after them. @throws {ForkRefusedError} */
+function keptEvents(
+  source: ForkSource,
+  choices: Choices,
+  { place, keeps }: Resumption,
+): Pick<ForkPlan, "kept" | "openChildren"> {
   const { workflowId, events, status } = source;
   const { from, keepSignals } = choices;
-  const {
-    place,
-    renewed,
-    keeps,
-    failedAt = 0,
-    undone = [],
-  }: Resumption = from === null
-    ? resumption(source, choices)
-    : { place: chosenPosition(source, from), renewed: [], keeps: () => false };
   const isRunning = status === "running";
   const open = new Set<string>();
   const kept: EventSummary[] = [];
@@ -128,16 +166,7 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
       throw new ForkRefusedError({ workflowId, index: place, unclear });
     }
   }
-  const refused = { workflowId, index: place };
-  const unclear = unclearPath(events.slice(place), kept, failedAt);
-  if (unclear !== null) throw new ForkRefusedError({ ...refused, unclear });
-  const retracesUntil = kept.findLast((one) => one.seq < failedAt && isEffect(one))?.key;
-  const openChildren = [...open];
-  if (isRunning && open.size > 0) throw new ForkRefusedError({ ...refused, openChildren });
-  const count = place + kept.length;
-  if (count <= FORK_EVENTS_MAX)
-    return { place, kept, openChildren, renewed, undone, retracesUntil };
-  throw new ForkRefusedError({ ...refused, events: count, eventsMax: FORK_EVENTS_MAX });
+  return { kept, openChildren: [...open] };
 }
 
 /**
@@ -189,14 +218,20 @@ function droppedUpdates(
 
 /** Returns the keys of the completed steps and accepted calls whose results a fork does not have. */
 export function repeatedKeys(events: readonly EventSummary[], { place, kept }: ForkPlan): string[] {
-  const keptEvents = new Set(kept);
-  const dropped = events.slice(place).filter((event) => !keptEvents.has(event));
+  const isKept = new Set(kept);
+  const dropped = events.slice(place).filter((event) => !isKept.has(event));
   const forward = dropped.filter((event) => !isCompensation(event));
   // A fork that goes back before the failure repeats the compensations only if it fails again.
   const isBeforeFailure = forward.some((event) => isEffect(event) || hasFailed(event));
   return (isBeforeFailure ? forward : dropped)
-    .filter((event) => isEffect(event) && !event.key.startsWith("canStart#"))
+    .filter((event) => isEffect(event) && !event.isGate)
     .map(({ key }) => key);
+}
+
+/** Returns the last events of the compensations that have not succeeded, in order. */
+export function owedCompensations(events: readonly EventSummary[]): EventSummary[] {
+  const last = new Map(events.filter(isCompensation).map((event) => [event.key, event]));
+  return events.filter((event) => last.get(event.key) === event && !isEffect(event));
 }
 
 /** True if the fork waits for a fork of this child instead of starting it again. */
@@ -204,47 +239,32 @@ function resumes({ repaired }: ForkSource, { children }: Choices, key: string): 
   return children === "resume" || repaired.has(key);
 }
 
-/** Finds the operations that run again. The fork resumes before the first of them, and keeps the outcomes of the others. */
+/** Chooses the fork point, and what is kept after it. */
 function resumption(source: ForkSource, choices: Choices): Resumption {
   const { events } = source;
+  const { from } = choices;
+  const owed = owedCompensations(events);
+  const retried = owed.find(({ key }) => key === from);
+  if (retried !== undefined) return { ...finishCleanUp(source, retried), retried };
+  if (from !== null) return { place: chosenPosition(source, from), keeps: () => false };
+  const cause = failurePosition(source);
+  const failedAt = cause ?? defaultPosition(source);
   const sagas = undoneSagas(events);
-  const failedAt = failurePosition(source) ?? defaultPosition(source);
-  const outcomes = new Map(events.map((event) => [event.key, event]));
-  let counted = sagas.filter(({ compensations }) =>
+  const failing = sagas.filter(({ compensations }) =>
     compensations.some(({ seq }) => seq >= failedAt),
   );
-  const [stuck] = counted
-    .flatMap(({ compensations }) => compensations)
-    .filter((event) => outcomes.get(event.key) === event && !isEffect(event))
-    .toSorted((one, other) => one.seq - other.seq);
-  if (stuck !== undefined) {
-    // The run's clean-up is not over. The fork goes the same way and finishes it.
-    const isOwed = (event: EventSummary): boolean =>
-      event.failure !== null && isCompensation(event);
-    const keeps = (event: EventSummary): boolean =>
-      event.type === "Cancel" ||
-      (isOutcome(event) && !isOwed(event) && event.seq < events.length - 1);
-    const place = stuck.seq;
-    const later = sagas.filter(({ compensations }) =>
-      compensations.every(({ seq }) => seq >= place),
-    );
-    const undone = later.map(({ path }) => path);
-    return { place, keeps, undone, renewed: failedSteps(source, place, keeps) };
-  }
-  const again = new Set<string>();
-  for (const event of outcomes.values()) {
-    if (event.seq >= failedAt && hasFailed(event) && event.type !== "ChildEnded")
-      again.add(event.key);
-  }
-  const cause = events[failedAt];
-  if (cause?.type === "ChildEnded" && !resumes(source, choices, cause.key)) again.add(cause.key);
-  const renewed: string[] = [];
+  const paths = new Set(failing.map(({ path }) => path));
+  const stuck = owed.find((event) => paths.has(sagaOf(event)));
+  if (stuck !== undefined) return finishCleanUp(source, stuck);
+  const { again, renewed, afterFailure } = callsAfter(source, choices, failedAt, cause === null);
   let place = failedAt;
-  for (let added = counted; ; ) {
+  const counted = new Set<UndoneSaga>();
+  for (let added = failing; ; ) {
     for (const saga of added) {
-      const undone = undoneEffects(saga, source);
-      for (const key of keysToRepeat(saga, undone)) again.add(key);
-      renewed.push(...keysToRenew(saga, undone, source));
+      const redo = redoOf(saga, source.workflowId);
+      for (const key of redo.again) again.add(key);
+      for (const key of redo.renewed) renewed.push(key);
+      counted.add(saga);
     }
     // A step that runs again goes on from the failed attempts before the fork point.
     const first = events.find(({ type, key }) => type !== "StepAttemptFailed" && again.has(key));
@@ -252,20 +272,63 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
     // A saga after the fork point stays undone only if a kept failure makes it fail again.
     added = sagas.filter(
       (saga) =>
-        !counted.includes(saga) &&
+        !counted.has(saga) &&
         saga.compensations.some(({ seq }) => seq >= place) &&
         !saga.own.some(hasFailed),
     );
     if (added.length === 0) break;
-    counted = [...counted, ...added];
   }
   const keeps = keeper(source, choices, { again, failedAt, place });
-  return {
-    place,
-    failedAt,
-    keeps,
-    renewed: [...renewed, ...failedSteps(source, place, keeps)],
-  };
+  const undecided = afterFailure.filter((key) => !again.has(key));
+  return { place, failedAt, keeps, renewed, afterFailure: undecided };
+}
+
+/** The run's clean-up is not over. The fork goes the same way, and retries the compensations that it owes from this one on. */
+function finishCleanUp({ events }: ForkSource, { seq: place }: EventSummary): Resumption {
+  const isOwed = (event: EventSummary): boolean => event.failure !== null && isCompensation(event);
+  const keeps = (event: EventSummary): boolean =>
+    event.type === "Cancel" ||
+    (isOutcome(event) && !isOwed(event) && event.seq < events.length - 1);
+  const later = undoneSagas(events).filter(({ compensations }) =>
+    compensations.every(({ seq }) => seq >= place),
+  );
+  return { place, keeps, undone: later.map(({ path }) => path) };
+}
+
+/**
+ * Sorts the calls from the failure on. What failed runs again. What succeeded and was called after the failure may be error handling or
+ * the next items of a batch, which no history shows: the step's option decides, then the caller's. `afterFailure` has those that are kept
+ * without the step's option.
+ */
+function callsAfter(
+  source: ForkSource,
+  choices: Choices,
+  failedAt: number,
+  hasThrown: boolean,
+): { again: Set<string>; renewed: string[]; afterFailure: string[] } {
+  const { events } = source;
+  const again = new Set<string>();
+  for (const event of new Map(events.map((one) => [one.key, one])).values()) {
+    if (event.seq >= failedAt && hasFailed(event) && event.type !== "ChildEnded")
+      again.add(event.key);
+  }
+  const cause = events[failedAt];
+  if (cause?.type === "ChildEnded" && !resumes(source, choices, cause.key)) again.add(cause.key);
+  const unreached = unreachedAfterFailure(source, failedAt);
+  const renewed: string[] = [];
+  const afterFailure: string[] = [];
+  for (const event of events) {
+    const { seq, key, seenThrough } = event;
+    if (!isEffect(event) || isCompensation(event) || event.isGate) continue;
+    const isHandling = hasThrown && seq >= failedAt && event.afterFailure === "repeat";
+    const isAfter = event.isForeign ? unreached.has(key) : seenThrough >= failedAt;
+    if (!isAfter && !isHandling) continue;
+    if ((event.afterFailure ?? choices.afterFailure) === "repeat") {
+      again.add(key);
+      renewed.push(key);
+    } else if (event.afterFailure === undefined) afterFailure.push(key);
+  }
+  return { again, renewed, afterFailure };
 }
 
 /** Returns which of the events after the fork point are kept. `again` has the keys of the operations that run again. */
@@ -298,164 +361,49 @@ function keeper(
     if (type === "Sent") return outcome !== "done" || seq < restartsFrom;
     if (type !== "TimerFired") return true;
     // A timer beside an operation that runs again would win every race against it.
-    const path = SCOPE_TIMER.test(key) ? key.replace(SCOPE_TIMER, "$1/") : scopeOfKey(key);
+    const path = isScopeTimeout(event) ? timedScope(key) : scopeOfKey(key);
     return !repeating.has(path) && (seq < failedAt || SLEEP.test(key)) && seq < events.length - 1;
   };
 }
 
+/** Returns the path of the scope that a timer with this key ends. */
+function timedScope(key: string): string {
+  return key.replace(/(?<=^|\/)scope:([^/]*)$/, "$1/");
+}
+
 /** True for the outcomes that a fork can keep. Its function makes assignments and answers updates again. */
-function isOutcome({ type, key }: EventSummary): boolean {
+function isOutcome({ type, key, isStep, isGate }: EventSummary): boolean {
   // The verdict of a graph node's `canStart` holds only for the state that it saw.
-  if (type === "Checkpoint")
-    return (STEP.test(key) && !key.startsWith("canStart#")) || FIRST_VALUE.test(key);
+  if (type === "Checkpoint") return (isStep && !isGate) || FIRST_VALUE.test(key);
   return type === "Sent" || type === "ChildEnded" || type === "TimerFired";
 }
 
-/** Returns the keys of the steps that had a failed attempt and run again. */
-function failedSteps(
-  { events, copiedThrough }: ForkSource,
-  place: number,
-  keeps: Resumption["keeps"],
-): string[] {
-  const keys = new Set<string>();
+/**
+ * Sorts the steps that had an attempt and run again by how the last one ended. One that `failed` needs a new idempotency key, or a service
+ * would return the old error. One whose outcome is `unknown` needs its old key, or its effect could be doubled.
+ */
+function unfinishedSteps(
+  { events, copiedThrough, startedSteps = [] }: ForkSource,
+  { place, keeps }: Resumption,
+): { failed: string[]; unknown: string[] } {
+  const steps = new Map<string, "failed" | "unknown" | "retrying">();
   for (const event of events) {
     const { seq, type, key, failure } = event;
-    if (
-      (type === "StepAttemptFailed" && seq > copiedThrough) ||
-      (type === "Checkpoint" && failure?.code === "ERR_STEP_FAILED")
-    )
-      keys.add(key);
-    if (type === "Checkpoint" && (seq < place || keeps(event))) keys.delete(key);
+    if (type === "Checkpoint" && (seq < place || keeps(event))) steps.delete(key);
+    else if (isUnknown(event)) steps.set(key, "unknown");
+    else if (type === "StepAttemptFailed" && seq > copiedThrough) steps.set(key, "retrying");
+    else if (type === "Checkpoint" && (failure?.code === "ERR_STEP_FAILED" || steps.has(key)))
+      steps.set(key, "failed");
+    else if (seq >= place && isScopeTimeout(event)) {
+      // The timeout of a scope cuts an attempt off without a record.
+      for (const [step, state] of steps)
+        if (state === "retrying" && step.startsWith(timedScope(key))) steps.set(step, "unknown");
+    }
   }
-  return [...keys];
-}
-
-/** A saga, or a graph, that has started to undo itself. */
-interface UndoneSaga {
-  /** Path of its scope; empty for a graph. */
-  readonly path: string;
-  readonly compensations: EventSummary[];
-  /** Its other events, without those of inner sagas that undid themselves. */
-  readonly own: EventSummary[];
-}
-
-function isCompensation({ key }: EventSummary): boolean {
-  return compensatedSaga(key) !== undefined;
-}
-
-function undoneSagas(events: readonly EventSummary[]): UndoneSaga[] {
-  const sagas = new Map<string, UndoneSaga>();
-  for (const event of events) {
-    const path = compensatedSaga(event.key);
-    if (path === undefined) continue;
-    const saga = sagas.get(path) ?? { path, compensations: [], own: [] };
-    sagas.set(path, saga);
-    saga.compensations.push(event);
-  }
-  for (const event of events) {
-    if (event.key === "" || isCompensation(event)) continue;
-    const nearest = pathsAround(event.key).find((path) => sagas.has(path));
-    if (nearest !== undefined) sagas.get(nearest)?.own.push(event);
-  }
-  return [...sagas.values()];
-}
-
-/** Returns the effects that a saga undid. @throws {ForkRefusedError} if that is unclear. */
-function undoneEffects(saga: UndoneSaga, { workflowId, graph }: ForkSource): EventSummary[] {
-  const { path, compensations } = saga;
-  const isGraph = graph !== null && path === "";
-  const undone = isGraph ? (graph.undoesEarlierRuns ? null : undoneNodes(saga)) : undoneSteps(saga);
-  if (undone !== null) return undone;
-  const unclear = `its history does not show what the compensations in ${path}undo#0 undid`;
-  throw new ForkRefusedError({ workflowId, index: compensations[0]?.seq ?? 0, unclear });
-}
-
-/**
- * Returns the keys and paths that get new idempotency keys. A step that was in flight keeps its own, unless the saga has an added
- * compensation that may have undone it.
- */
-function keysToRenew(saga: UndoneSaga, undone: EventSummary[], { graph }: ForkSource): string[] {
-  const { path, compensations } = saga;
-  const keys = undone.map(({ key }) => key);
-  // The compensation of a flow undoes all of it.
-  if (graph !== null && path === "")
-    return ["undo#0/", ...new Set(keys.map((key) => pathsAround(key).at(-2) ?? key))];
-  const names = (all: Iterable<string>): string =>
-    Array.from(all, (key) => nameOf(key.slice(scopeOfKey(key).length)))
-      .toSorted()
-      .join("/");
-  const isExact = names(new Set(compensations.map(({ key }) => key))) === names(keys);
-  return isExact ? [`${path}undo#0/`, ...keys] : [path];
-}
-
-/** Returns the keys of a saga's compensations, of what they undid, and of the failures after which it did not go on. */
-function keysToRepeat({ compensations, own }: UndoneSaga, undone: EventSummary[]): string[] {
-  const lastStart = own
-    .filter(isEffect)
-    .reduce((last, { startedAt }) => Math.max(last, startedAt), 0);
-  const lastSeq = own.findLast(isEffect)?.seq ?? 0;
-  const isFinal = ({ seq, time }: EventSummary): boolean => seq > lastSeq || time > lastStart;
-  const failures = own.filter(
-    (event) => event.type === "Checkpoint" && hasFailed(event) && isFinal(event),
-  );
-  return [...compensations, ...undone, ...failures].map(({ key }) => key);
-}
-
-/**
- * Returns the effects that a saga undid; null if that is unclear. The compensation of a step has the step's name. One with another name
- * stands for one of the other steps, so there must be enough of them for all.
- */
-function undoneSteps({ compensations, own }: UndoneSaga): EventSummary[] | null {
-  const failed = new Set(
-    own.filter(hasFailed).map(({ type, key }) => (type === "ChildEnded" ? key : "")),
-  );
-  const effects = own.filter((event) => isEffect(event) && !failed.has(event.key));
-  const lastPart = ({ key }: EventSummary): string => key.slice(scopeOfKey(key).length);
-  const made = countNames(effects.map(lastPart));
-  const undoing = countNames(compensations.filter(isEffect).map(lastPart));
-  const isNamed = (name: string): boolean => (undoing.get(name) ?? 0) >= (made.get(name) ?? 0);
-  const named = effects.filter((event) => isNamed(nameOf(lastPart(event))));
-  // One that is named after a step without an effect has undone nothing.
-  const tried = countNames(own.filter(({ key }) => STEP.test(key)).map(lastPart));
-  let total = 0;
-  for (const [name, count] of undoing) if (made.has(name) || !tried.has(name)) total += count;
-  if (total === named.length) return named;
-  // A wrong guess would repeat a whole workflow.
-  const hasChild = effects.some((event) => isChildKey(event.key) && !named.includes(event));
-  return total >= effects.length && !hasChild ? effects : null;
-}
-
-/** Returns the effects of the nodes that a graph undid; null if that is unclear. A node is a step, or a scope that may not have ended. */
-function undoneNodes({ compensations, own }: UndoneSaga): EventSummary[] | null {
-  const nodeOf = ({ key }: EventSummary): string => key.split("/")[0] ?? "";
-  const undoing = countNames(
-    compensations.filter(isEffect).map(({ key }) => key.slice(key.indexOf("/") + 1)),
-  );
-  const effects = own.filter((event) => isEffect(event) && undoing.has(nameOf(nodeOf(event))));
-  const flows = new Set(effects.filter(({ key }) => key.includes("/")).map(nodeOf));
-  const surplus = (): Set<string> =>
-    new Set(
-      [...countNames([...flows])].flatMap(([name, count]) =>
-        count > (undoing.get(name) ?? 0) ? [name] : [],
-      ),
-    );
-  const doubted = surplus();
-  for (const node of own.filter(hasFailed).map(nodeOf))
-    if (doubted.has(nameOf(node))) flows.delete(node);
-  return surplus().size > 0
-    ? null
-    : effects.filter((event) => !event.key.includes("/") || flows.has(nodeOf(event)));
-}
-
-/** Returns the name in one part of a key, such as `step:charge#0` or `charge#0`. */
-function nameOf(part: string): string {
-  return part.slice(part.indexOf(":") + 1, part.lastIndexOf("#"));
-}
-
-function countNames(parts: readonly string[]): Map<string, number> {
-  const counts = new Map<string, number>();
-  for (const name of parts.map(nameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);
-  return counts;
+  for (const key of startedSteps) steps.set(key, "unknown");
+  const keys = [...steps.keys()];
+  const isOpen = (key: string): boolean => steps.get(key) === "unknown";
+  return { failed: keys.filter((key) => !isOpen(key)), unknown: keys.filter(isOpen) };
 }
 
 /** Returns the position that the caller names; at least 1. */
@@ -485,7 +433,7 @@ function defaultPosition({ events, status, workflowId }: ForkSource): number {
     case "cancelled":
       return events.find(({ type }) => type === "Cancel")?.seq ?? end;
     case "failed":
-      return lastUndoPosition(events);
+      return throwPosition(events);
     case "terminated":
     case "timedOut":
       return end;
@@ -498,53 +446,32 @@ function defaultPosition({ events, status, workflowId }: ForkSource): number {
   }
 }
 
-/** Returns where the function threw: before the compensations after which it started nothing else, or at its end. */
-function lastUndoPosition(events: readonly EventSummary[]): number {
+/** Returns where the function threw: before the compensations and steps of error handling after which it called nothing else. */
+function throwPosition(events: readonly EventSummary[]): number {
   let place = events.length - 1;
-  let lastStart = -1;
+  let calledAfter = -1;
   for (const event of events.toReversed()) {
-    if (isCompensation(event)) {
-      if (lastStart >= event.time) break;
+    if (isCompensation(event) || (event.afterFailure === "repeat" && isEffect(event))) {
+      if (calledAfter >= event.seq) break;
       place = event.seq;
-    } else if (isEffect(event)) lastStart = Math.max(lastStart, event.startedAt);
+    } else if (isEffect(event)) calledAfter = Math.max(calledAfter, event.after);
   }
   return place;
 }
 
-/**
- * Returns the seq of the event whose error ended the run; null if the function itself threw, or did not fail. The history does not name
- * that event: it is the last one with that error.
- */
+/** Returns the seq of the first event whose error ended the run; null if the function itself threw, or did not fail. */
 function failurePosition({ events, status }: ForkSource): number | null {
   const end = events.at(-1);
   if (status !== "failed" || end === undefined || end.failure === null) return null;
-  const causes = chainOf(end.failure);
-  const isCause = ({ type, key, failure }: EventSummary): boolean =>
-    type === "TimerFired"
-      ? SCOPE_TIMER.test(key) && causes.some(({ code }) => code === "ERR_SCOPE_TIMEOUT")
-      : type !== "UpdateCompleted" &&
-        failure !== null &&
-        causes.some((cause) => isSame(cause, failure));
-  const before = events.slice(0, -1);
-  let place = before.findLast(isCause);
-  if (place === undefined) return null;
-  // Several operations may have failed with the same error, and the first may have ended the function.
-  for (const earlier of before.slice(0, place.seq).filter(isCause).toReversed()) {
-    const between = before.slice(earlier.seq + 1, place.seq);
-    if (!between.every((event) => isCause(event) || event.startedAt < earlier.time)) break;
-    place = earlier;
-  }
-  return place.seq;
-}
-
-/** Returns an error and all its causes. */
-function chainOf(failure: Failure): Failure[] {
-  const inner = [failure.cause, ...(failure.errors ?? [])];
-  return [failure, ...inner.flatMap((one) => (one === null ? [] : chainOf(one)))];
-}
-
-function isSame(one: Failure, other: Failure): boolean {
-  return one.name === other.name && one.message === other.message && one.code === other.code;
+  const keys = new Set(end.failedBy);
+  const isEnd = (event: EventSummary): boolean =>
+    event.type !== "StepAttemptFailed" && (hasFailed(event) || isScopeTimeout(event));
+  const first = events.find((event) => keys.has(event.key) && isEnd(event));
+  // An error that was stored and thrown later is a copy, whose source is not recorded.
+  if (first === undefined) return guessFailure(events, end.failure);
+  // One bug fails parallel calls alike, and the function throws only one of the errors.
+  const isAlike = ({ failure }: EventSummary): boolean => isSameFailure(failure, first.failure);
+  return firstOfParallel(events, first.seq, isAlike);
 }
 
 function unknownKey({ events, workflowId }: ForkSource, from: string): InvalidArgumentError {

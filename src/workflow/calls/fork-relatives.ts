@@ -1,17 +1,28 @@
 /** What a fork must know of other runs: the earlier forks of its source, the runs above it, and the forks of its children. */
 
 import type { ForkRequest } from "../../api/service.ts";
-import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
+import {
+  ForkMismatchError,
+  ForkRefusedError,
+  WorkflowAlreadyStartedError,
+} from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { ForkOrigin } from "../../model/commands/command.ts";
+import { isInstance } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
-import { type EventSummary, isEffect, isInterruption, readSourceHistory } from "./fork-events.ts";
+import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
 import type { RunReader } from "./run-reader.ts";
 
 interface RelativesOptions {
   readonly applyLoop: ApplyLoop;
   readonly reader: RunReader;
+}
+
+/** Returns a fork that is blocked by a mismatch as the next fork sees it, which terminates it. Any other run is returned as it is. */
+export function asReplaced(run: RunView, { reader }: RelativesOptions): RunView {
+  const error = run.status === "running" ? reader.blockedBy(run) : null;
+  return isInstance(error, ForkMismatchError) ? { ...run, status: "terminated" } : run;
 }
 
 /** Number of runs above a child whose forks its own fork considers. */
@@ -51,7 +62,7 @@ export async function checkSuccessor(
   { from }: ForkRequest,
   options: RelativesOptions,
 ): Promise<void> {
-  const { workflowId, status } = run;
+  const { workflowId, status } = asReplaced(run, options);
   if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
   if (from !== null) return;
   await checkOtherForks(run, options);
@@ -97,10 +108,8 @@ async function takesOver(fork: RunView, key: string, reader: RunReader): Promise
 }
 
 /** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
-async function checkOtherForks(
-  run: RunView,
-  { applyLoop, reader }: RelativesOptions,
-): Promise<void> {
+async function checkOtherForks(run: RunView, options: RelativesOptions): Promise<void> {
+  const { applyLoop, reader } = options;
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
@@ -109,7 +118,7 @@ async function checkOtherForks(
   for (let source: RunView | undefined = run; source !== undefined; ) {
     for (let to = source.forkedTo; isLater(to); ) {
       const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
-      if (fork === undefined || fork.status === "running" || (await hadEffect(fork, reader))) {
+      if (fork === undefined || (await hadEffect(asReplaced(fork, options), reader))) {
         const unclear = `run ${to.runNumber} has resumed it`;
         throw new ForkRefusedError({ workflowId, index: 0, unclear });
       }
@@ -131,14 +140,13 @@ async function checkOtherForks(
   }
 }
 
-/** True if an ended fork may have had an effect of its own. */
+/** True if a fork is running, or may have had an effect of its own. */
 async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
   if (fork.status !== "failed" && fork.status !== "terminated") return true;
   const { events } = await readSourceHistory(fork, reader);
   const own = events.filter(({ runId }) => runId && Buffer.compare(runId, fork.runId) === 0);
   return (
-    (fork.startedSteps?.length ?? 0) > 0 ||
-    own.some((event) => isEffect(event) || isInterruption(event))
+    (fork.startedSteps?.length ?? 0) > 0 || own.some((event) => isEffect(event) || isUnknown(event))
   );
 }
 

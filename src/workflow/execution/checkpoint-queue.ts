@@ -249,6 +249,7 @@ export class Delivery {
     const { work } = pending;
     const isPassed = work.type === "step" ? work.isGate !== true : work.type === "send";
     this.#executor.follows = isPassed ? seq : pending.follows;
+    if (isPassed) this.#executor.fork?.check?.passed(pending, seq);
     if (command.type === "TimerFired") {
       pending.settleTimer();
       return;

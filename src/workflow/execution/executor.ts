@@ -349,9 +349,10 @@ export class RunExecutor implements TurnTaker {
     // Without the marker, the code after it would have run in this turn, so its answer comes first.
     const isAsking = this.#patches?.isOpen === true && this.call.rules.answersMarkersFirst;
     this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
-    // A predicate may have caused its own run to be dropped.
+    if (this.#evaluated === null && this.fork !== null && !this.#halted)
+      this.#kept = this.fork.take();
+    // A predicate may have caused its own run to be dropped, or a fork may be blocked.
     if (this.#halted) return;
-    if (this.#evaluated === null && this.fork !== null) this.#kept = this.fork.take();
     if (this.#evaluated !== null || this.#kept !== null) {
       this.#state = "ready";
       this.#owner.ready(this);

@@ -8,11 +8,13 @@
  * Invariant: held outcomes whose operations exist are delivered in the order of the history.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { CancelledError } from "../../errors/index.ts";
-import { compensatedSaga, pathsAround } from "../../model/base/operation-key.ts";
+import { CancelledError, ForkMismatchError } from "../../errors/index.ts";
+import { compensatedSaga } from "../../model/base/operation-key.ts";
 import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/commands/command.ts";
+import { keyOwnerIn, shapeOf } from "../../model/commands/fork-checks.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
+import { ForkCheck } from "./fork-check.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
@@ -44,8 +46,13 @@ export class ForkMemory {
   readonly #calls = new Map<string, HandlerCall>();
   readonly #executor: RunExecutor;
   readonly #copiedThrough: number;
-  /** Position of each path in `keyOwners`. */
-  readonly #keyOwnerAt: ReadonlyMap<string, number>;
+  readonly #keyOwnerOf: (key: string) => Uint8Array | undefined;
+  /** Null if the fork has nothing to check. */
+  readonly check: ForkCheck | null;
+  /** Seq of the first kept event, or of the first that is not copied. A fork from there keeps no result. */
+  #keptFrom: number;
+  /** Shapes of the keys that were warned of. */
+  readonly #warned = new Set<string>();
   readonly #owners: ForkOrigin["dice"];
   readonly #interrupted: ReadonlySet<string>;
   /** By key. A child has two: its start and its end. */
@@ -57,7 +64,11 @@ export class ForkMemory {
     this.inherited = inherited;
     this.undone = new Set(inherited.undone);
     this.#executor = executor;
-    this.#keyOwnerAt = new Map(inherited.keyOwners.map(({ path }, at) => [path, at]));
+    this.#keyOwnerOf = keyOwnerIn(inherited.keyOwners);
+    this.check = inherited.checks
+      ? new ForkCheck(executor, inherited.checks, origin.copiedThrough)
+      : null;
+    this.#keptFrom = origin.copiedThrough + 1;
     this.#owners = origin.dice;
     this.#copiedThrough = origin.copiedThrough;
     this.#interrupted = new Set(inherited.interrupted);
@@ -93,6 +104,7 @@ export class ForkMemory {
   /** Holds an event if it is kept. */
   maybeHold(event: RunEvent, key: string): boolean {
     if (!this.isKept(event, key)) return false;
+    this.#keptFrom = Math.min(this.#keptFrom, event.seq);
     this.#held.set(key, [...(this.#held.get(key) ?? []), event]);
     if (this.#executor.operations.get(key) !== undefined) this.#due.add(key);
     const path = compensatedSaga(key);
@@ -128,6 +140,7 @@ export class ForkMemory {
   /** Called with each new operation. Notes one that a handler has created through an outer context. */
   created(operation: Operation): void {
     const { key, work } = operation;
+    if (WORK_KINDS[work.type].hasEffect) this.check?.created(operation);
     const call = CURRENT_CALL.getStore();
     if (call === undefined || this.#calls.get(call.scope.path) !== call) return;
     if (key.startsWith(call.scope.path) || operation.isInner || WORK_KINDS[work.type].isMarker)
@@ -159,16 +172,23 @@ export class ForkMemory {
     if (this.#held.has(key)) this.#due.add(key);
     if (work.type !== "step") return options;
     const { runId, consumedThrough } = this.#executor;
-    const places = [key, ...pathsAround(key)].map((path) => this.#keyOwnerAt.get(path) ?? -1);
-    const owner = this.inherited.keyOwners[Math.max(...places)]?.runId;
+    const owner = this.#keyOwnerOf(key);
     const isRenewed = owner !== undefined && Buffer.compare(owner, runId) === 0;
     const wasPending = consumedThrough < this.inherited.startedBefore && !isRenewed;
     const mayHaveRun = wasPending || this.#interrupted.has(key);
     return { ...options, work: { ...work, keyRunId: owner, mayHaveRun } };
   }
 
-  /** Removes and returns the oldest held outcome whose operation is pending; null if there is none. */
+  /** Removes and returns the oldest held outcome whose operation is pending; null if there is none. Blocks the run at a mismatch. */
   take(): RunEvent | null {
+    const mismatch = this.check?.check() ?? null;
+    if (mismatch !== null) {
+      const { workflowId } = this.#executor.run;
+      this.#executor.block(
+        new ForkMismatchError({ workflowId, ...mismatch, from: this.#keptFrom }),
+      );
+      return null;
+    }
     let oldest: { readonly key: string; readonly event: RunEvent } | null = null;
     for (const key of this.#due) {
       const event = this.#held.get(key)?.[0];
@@ -180,6 +200,17 @@ export class ForkMemory {
     const rest = this.#held.get(oldest.key)?.slice(1) ?? [];
     if (rest.length === 0) this.#held.delete(oldest.key);
     else this.#held.set(oldest.key, rest);
+    if (this.check?.isUndecided(oldest.key) === true) this.#warn(oldest.key);
     return oldest.event;
+  }
+
+  /** Warns once for the calls of a loop. */
+  #warn(key: string): void {
+    if (this.#warned.has(shapeOf(key))) return;
+    this.#warned.add(shapeOf(key));
+    this.#executor.logger.warn(
+      { key },
+      "a fork uses the result of a step from after the failure, which does not run again; choose with afterFailure",
+    );
   }
 }

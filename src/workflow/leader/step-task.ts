@@ -597,7 +597,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const tookMs = reportedDuration(this.#tookMs, this.#owner);
     const call = this.operation.facts;
     // A fork must know that the step ran beside those events, not after them.
-    const isLate = this.#hasStartedLate && this.#owner.knownLevel >= LEVELS.calledAt;
+    const isLate =
+      call === undefined && this.#hasStartedLate && this.#owner.knownLevel >= LEVELS.calledAt;
     const calledAtMs = isLate ? this.operation.calledAt : undefined;
     // No spread, because this runs for every step.
     const { workflowId } = run;

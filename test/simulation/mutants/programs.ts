@@ -13,9 +13,9 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
     replacement: "if (this.#rules.waitsForCleanUp || (continuation.next !== null",
   }),
   mutant("programs: fork keeps what was undone", "a fork ships an order that was refunded", {
-    file: "src/workflow/calls/fork-plan.ts",
-    original: "[...compensations, ...undone, ...failures]",
-    replacement: "[...compensations, ...failures]",
+    file: "src/workflow/calls/fork-undo.ts",
+    original: "...failures]), ...named, ...matched]",
+    replacement: "...failures])]",
   }),
   mutant("programs: early update not validated", "an update to a waiting run overdraws", {
     file: "src/workflow/execution/context/updates.ts",

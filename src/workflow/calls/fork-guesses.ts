@@ -1,0 +1,89 @@
+/**
+ * Guesses the facts that a history without the rule `recordsCalls` does not have, from names, times and the texts of errors.
+ *
+ * Do not extend this file. What a fork needs to know is recorded (model/commands/call-facts.ts).
+ */
+import { compensatedSaga } from "../../model/base/operation-key.ts";
+import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
+import type { Failure, RunStart } from "../../model/commands/command.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import {
+  type EventSummary,
+  firstOfParallel,
+  isEffect,
+  isSameFailure,
+  isScopeTimeout,
+  nameOf,
+} from "./fork-events.ts";
+
+const IN_HANDLER = /(?:^|\/)(?:signal|update):[^/]*\//;
+
+/** Returns the events with guessed facts. */
+export function withGuessedFacts(events: readonly EventSummary[], start: RunStart): EventSummary[] {
+  const undoneNodes = nodesOf(events, start);
+  /** By seq: the last step or call of the function itself up to there. */
+  const passed: number[] = [];
+  return events.map((event) => {
+    const { seq, key, type, isStep } = event;
+    const isGate = key.startsWith("canStart#");
+    const isCall = (isStep && !isGate) || type === "Sent";
+    const isOwn = isCall && type !== "StepAttemptFailed" && !IN_HANDLER.test(key);
+    passed.push(isOwn ? seq : (passed.at(-1) ?? 0));
+    if (!isCall && !isGate) return event;
+    const after = event.isForeign ? seq - 1 : lastUntil(events, seq, event.startedAt);
+    const follows = isOwn && !event.isForeign ? (passed[after] ?? 0) : null;
+    const saga = compensatedSaga(key);
+    const named = saga === "" ? undoneNodes?.(nameOf(key)) : undefined;
+    const undoes = saga === undefined ? null : (named ?? [UNDOES_UNNAMED]);
+    return { ...event, after, follows, seenThrough: after, undoes, isGate };
+  });
+}
+
+/** Returns the seq of the last event before `seq` that is not later than `time`. */
+function lastUntil(events: readonly EventSummary[], seq: number, time: number): number {
+  let [low, high] = [0, seq - 1];
+  while (low < high) {
+    const middle = Math.ceil((low + high) / 2);
+    if ((events[middle]?.time ?? 0) <= time) low = middle;
+    else high = middle - 1;
+  }
+  return low;
+}
+
+/** For a graph, which the input of its interpreter shows, returns what the compensations with a node's name undid. */
+function nodesOf(
+  events: readonly EventSummary[],
+  { input }: RunStart,
+): ((name: string) => readonly string[]) | null {
+  if (!events.some(({ key }) => key.startsWith("undo#"))) return null;
+  const decoded = decodeWithoutTypes(input, "input") as
+    | { keepsDeadLetters?: unknown; renewal?: { done: unknown[] } }
+    | null
+    | undefined;
+  if (decoded?.keepsDeadLetters === undefined) return null;
+  if ((decoded.renewal?.done.length ?? 0) > 0) return () => [UNDOES_EARLIER];
+  const keys = new Map<string, string[]>();
+  for (const { key } of events.filter((event) => isEffect(event) && !event.key.includes("/"))) {
+    const known = keys.get(nameOf(key));
+    if (known === undefined) keys.set(nameOf(key), [key]);
+    else known.push(key);
+  }
+  return (name) => keys.get(name) ?? [];
+}
+
+/** Returns the seq of the event whose error is `failure` or one of its causes: the last one with that text. Null if there is none. */
+export function guessFailure(events: readonly EventSummary[], failure: Failure): number | null {
+  const causes = chainOf(failure);
+  const isCause = (event: EventSummary): boolean =>
+    isScopeTimeout(event)
+      ? causes.some(({ code }) => code === "ERR_SCOPE_TIMEOUT")
+      : event.type !== "UpdateCompleted" && causes.some((one) => isSameFailure(one, event.failure));
+  const last = events.slice(0, -1).findLast(isCause);
+  return last === undefined ? null : firstOfParallel(events, last.seq, isCause);
+}
+
+/** Returns an error and all its causes. */
+function chainOf(failure: Failure): Failure[] {
+  const inner = [failure.cause, ...(failure.errors ?? [])];
+  return [failure, ...inner.flatMap((one) => (one === null ? [] : chainOf(one)))];
+}

@@ -1,0 +1,102 @@
+/** Finds in a history what its sagas and its graph have undone. A fork must do that again, under new idempotency keys. */
+import { ForkRefusedError } from "../../errors/index.ts";
+import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
+import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
+import { type EventSummary, hasFailed, isCompensation, isEffect, nameOf } from "./fork-events.ts";
+
+/** A saga, or a graph, that has started to undo itself. */
+export interface UndoneSaga {
+  /** Path of its scope; empty for a graph. */
+  readonly path: string;
+  readonly compensations: EventSummary[];
+  /** Its other events, without those of inner sagas that undid themselves. */
+  readonly own: EventSummary[];
+}
+
+/** Returns the path of the saga that a compensation belongs to. */
+export function sagaOf({ key }: EventSummary): string {
+  return scopeOfKey(scopeOfKey(key).slice(0, -1));
+}
+
+/** Returns the sagas that have compensations in a history. */
+export function undoneSagas(events: readonly EventSummary[]): UndoneSaga[] {
+  const sagas = new Map<string, UndoneSaga>();
+  for (const event of events.filter(isCompensation)) {
+    const path = sagaOf(event);
+    const saga = sagas.get(path) ?? { path, compensations: [], own: [] };
+    sagas.set(path, saga);
+    saga.compensations.push(event);
+  }
+  for (const event of events) {
+    if (event.key === "" || isCompensation(event)) continue;
+    const nearest = pathsAround(event.key).find((path) => sagas.has(path));
+    if (nearest !== undefined) sagas.get(nearest)?.own.push(event);
+  }
+  return [...sagas.values()];
+}
+
+/**
+ * Returns what a fork needs to run a saga again. `again`: the keys of its compensations, of what they undid, and of the failures after
+ * which it did not go on. `renewed`: the keys and paths that get new idempotency keys.
+ * @throws {ForkRefusedError} if the history does not show what was undone.
+ */
+export function redoOf(
+  saga: UndoneSaga,
+  workflowId: string,
+): { again: string[]; renewed: string[] } {
+  const { path, compensations, own } = saga;
+  const undoPath = scopeOfKey(compensations[0]?.key ?? "");
+  const isAdded = ({ undoes }: EventSummary): boolean => undoes?.[0] === UNDOES_UNNAMED;
+  const added = compensations.filter(isAdded);
+  const done = compensations.filter((event) => isEffect(event) && !isAdded(event));
+  const named = new Set([...new Set(done.map(({ undoes }) => undoes ?? []))].flat());
+  const others = own.filter(({ key }) => !named.has(key));
+  const matched = named.has(UNDOES_EARLIER) ? null : undoneByAdded(added, others);
+  if (matched === null) {
+    const unclear = `its history does not show what the compensations in ${undoPath.slice(0, -1)} undid`;
+    throw new ForkRefusedError({ workflowId, index: compensations[0]?.seq ?? 0, unclear });
+  }
+  const wentOnAfter = own.filter(isEffect).reduce((last, { after }) => Math.max(last, after), 0);
+  const failures = own.filter(
+    (event) => event.type === "Checkpoint" && hasFailed(event) && event.seq > wentOnAfter,
+  );
+  const names = (keys: Iterable<string>): string => Array.from(keys, nameOf).toSorted().join("/");
+  // An added compensation without a step of its name may have undone one whose outcome is unknown.
+  const isExact = names(new Set(keysOf(added))) === names(matched);
+  return {
+    again: [...keysOf([...compensations, ...failures]), ...named, ...matched],
+    renewed: isExact ? [undoPath, ...named, ...matched] : [path],
+  };
+}
+
+/**
+ * Returns the keys of the effects that the compensations from `addCompensation` undid; null if that is unclear. One with the name of a
+ * step stands for that step. One with another name stands for one of the other steps, so there must be enough of them for all.
+ */
+function undoneByAdded(added: EventSummary[], own: EventSummary[]): string[] | null {
+  const failed = new Set(keysOf(own.filter((one) => one.type === "ChildEnded" && hasFailed(one))));
+  const effects = keysOf(own.filter((event) => isEffect(event) && !failed.has(event.key)));
+  const made = countNames(effects);
+  const undoing = countNames(keysOf(added.filter(isEffect)));
+  const isNamed = (key: string): boolean =>
+    (undoing.get(nameOf(key)) ?? 0) >= (made.get(nameOf(key)) ?? 0);
+  const named = effects.filter(isNamed);
+  // One that is named after a step without an effect has undone nothing.
+  const tried = countNames(keysOf(own.filter(({ isStep }) => isStep)));
+  let total = 0;
+  for (const [name, count] of undoing) if (made.has(name) || !tried.has(name)) total += count;
+  if (total === named.length) return named;
+  // A wrong match would repeat a whole workflow.
+  const hasChild = effects.some((key) => isChildKey(key) && !isNamed(key));
+  return total >= effects.length && !hasChild ? effects : null;
+}
+
+function keysOf(events: readonly EventSummary[]): string[] {
+  return events.map(({ key }) => key);
+}
+
+function countNames(keys: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const name of keys.map(nameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return counts;
+}

@@ -1,0 +1,471 @@
+/**
+ * Goal: a result reaches only the call that made it, and a person decides about the steps after a failure. Method: steps write what they
+ * mean to a ledger, once for each idempotency key; one node and three, in every mode.
+ */
+import {
+  type AnyWorkflow,
+  defineGraph,
+  defineWorkflow,
+  type ForkOptions,
+  type StepContext,
+  type StepOptions,
+  type WorkflowContext,
+} from "raftwork";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { describeModes, MODES, type Mode, openIn, type ScenarioRuntime } from "./modes.ts";
+
+const ONCE = { retry: { maximumAttempts: 1 } } as const;
+const PEOPLE = ["ada", "bob", "cyd"];
+
+/** The effects of a run and its forks. A step whose meaning is in `broken` throws. */
+class Story {
+  readonly broken: Set<string>;
+  readonly #effects = new Map<string, string>();
+  runtime!: ScenarioRuntime;
+
+  constructor(...broken: string[]) {
+    this.broken = new Set(broken);
+  }
+
+  get text(): string {
+    return [...this.#effects.values()].join(", ");
+  }
+
+  act(what: string): (step: StepContext) => string {
+    return ({ idempotencyKey }) => {
+      if (this.broken.has(what)) throw new Error(`${what} is broken`);
+      if (!this.#effects.has(idempotencyKey)) this.#effects.set(idempotencyKey, what);
+      return what;
+    };
+  }
+
+  /** A step whose name is the first word of its meaning. */
+  step(ctx: WorkflowContext, what: string, options?: StepOptions): Promise<string> {
+    return ctx.step(what.split(" ")[0] ?? "", this.act(what), { ...ONCE, ...options });
+  }
+
+  /** Runs a workflow as "w" until it fails. */
+  async fail(
+    mode: Mode,
+    fn: ((ctx: WorkflowContext) => Promise<unknown>) | AnyWorkflow,
+    ...others: AnyWorkflow[]
+  ): Promise<ScenarioRuntime> {
+    const workflow =
+      typeof fn === "function"
+        ? defineWorkflow({ name: "w", version: 1 }, async (ctx) => fn(ctx))
+        : fn;
+    this.runtime = await openIn(mode, [workflow, ...others]);
+    await this.runtime.startWorkflow("w", undefined, { workflowId: "w" });
+    await errorOf(this.runtime.getRun("w").waitForCompletion());
+    return this.runtime;
+  }
+
+  /** Forks the newest run, and returns its status a day later, or why it is blocked. */
+  async fork(options?: ForkOptions): Promise<string> {
+    await this.runtime.getRun("w").fork(options);
+    await this.runtime.sleep("1d");
+    const { status, blockedBy } = await this.runtime.getRun("w").describe();
+    return blockedBy ?? status;
+  }
+
+  repair(options?: ForkOptions): Promise<string> {
+    this.broken.clear();
+    return this.fork(options);
+  }
+}
+
+/** Goes on after an error, and throws at the end. */
+async function each(work: (name: string) => Promise<unknown>, names = PEOPLE): Promise<void> {
+  const errors: unknown[] = [];
+  for (const name of names) await work(name).catch((error: unknown) => errors.push(error));
+  if (errors.length > 0) throw new AggregateError(errors, "some were not paid");
+}
+
+async function settled(branches: Promise<unknown>[]): Promise<unknown[]> {
+  await Promise.allSettled(branches);
+  return Promise.all(branches);
+}
+
+function payroll(story: Story): (ctx: WorkflowContext) => Promise<void> {
+  return (ctx) =>
+    each(async (name) => {
+      await story.step(ctx, `check ${name}`);
+      await story.step(ctx, `pay ${name}`);
+    });
+}
+
+function order(story: Story, onFailure?: StepOptions): (ctx: WorkflowContext) => Promise<void> {
+  return async (ctx) => {
+    try {
+      await story.step(ctx, "charge");
+      await story.step(ctx, "status paid");
+    } catch (error) {
+      await story.step(ctx, "status failed", onFailure);
+      throw error;
+    }
+  };
+}
+
+describeModes(MODES, (mode, test) => {
+  test("fork: is blocked before a repaired item takes the payment of the next", async () => {
+    const story = new Story("check ada");
+    await using runtime = await story.fail(mode, payroll(story));
+    const blockedBy = await story.repair();
+    expect(blockedBy).toMatch(/^ForkMismatchError: .*step:pay#0.*from: 1 .*ctx\.map/);
+    await runtime.restart();
+    expect((await runtime.getRun("w").describe()).blockedBy).toBe(blockedBy);
+    expect(story.text).toBe("check bob, pay bob, check cyd, pay cyd, check ada");
+    expect((await runtime.countNeedsLook()).blocked).toBe(1);
+  });
+
+  test("fork: is blocked too after a first fork that failed in the same way", async () => {
+    const story = new Story("check ada");
+    await using _ = await story.fail(mode, payroll(story));
+    expect(await story.fork()).toBe("failed");
+    expect(await story.repair()).toMatch(/^ForkMismatchError/);
+    expect(story.text).toBe("check bob, pay bob, check cyd, pay cyd, check ada");
+  });
+
+  test("fork: a blocked fork runs no clean-up, and the next fork replaces it", async () => {
+    const story = new Story("check ada");
+    const alarm = defineWorkflow({ name: "alarm", version: 1 }, async (ctx, _failed: unknown) => {
+      await story.step(ctx, "alarm");
+    });
+    const workflow = defineWorkflow({ name: "w", version: 1, onFailure: alarm }, async (ctx) =>
+      payroll(story)(ctx).catch(async (error: unknown) => {
+        if (!(error instanceof AggregateError)) await story.step(ctx, "clean");
+        throw error;
+      }),
+    );
+    await using runtime = await story.fail(mode, workflow, alarm);
+    await runtime.sleep("1m");
+    expect(await story.repair()).toMatch(/^ForkMismatchError/);
+    expect(await errorOf(story.fork({ from: "step:nothing" }))).toMatchObject({
+      code: "ERR_INVALID_ARGUMENT",
+    });
+    expect((await runtime.getRun("w").describe()).status).toBe("running");
+    expect(await story.fork()).toMatch(/^ForkMismatchError/);
+    expect(await story.fork({ from: 1 })).toBe("completed");
+    expect(story.text.match(/alarm|clean|pay ada/g)).toEqual(["alarm", "pay ada"]);
+  });
+
+  for (const between of ["sleep", "assignment", "two sleeps"]) {
+    test(`fork: a repaired branch does not overtake another and take its receipt: ${between}`, async () => {
+      const story = new Story("check ada");
+      await using _ = await story.fail(mode, async (ctx) => {
+        const count = await ctx.replicatedVar("count", 0);
+        const pay = async (name: string, at: number): Promise<string> => {
+          await story.step(ctx, `check ${name}`);
+          if (between === "two sleeps") await ctx.sleep(at === 0 ? "1s" : "1h");
+          if (between !== "assignment") await ctx.sleep(at === 0 ? "1m" : "1h");
+          else for (let left = at * 20; left >= 0; left -= 1) await count.set(left);
+          const receipt = await story.step(ctx, `pay ${name}`);
+          return ctx.step(`mail ${name}`, story.act(`mail ${name}: ${receipt}`));
+        };
+        return settled(["ada", "bob"].map(pay));
+      });
+      expect(await story.repair()).toMatch(/^ForkMismatchError/);
+      expect(story.text).toBe("check bob, pay bob, mail bob: pay bob, check ada");
+    });
+  }
+
+  test("fork: is blocked before a child that was started for another item is taken", async () => {
+    const story = new Story("check ada");
+    const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx, name: string) =>
+      story.step(ctx, `pay ${name}`),
+    );
+    const loop = (ctx: WorkflowContext): Promise<void> =>
+      each(async (name) => {
+        await ctx.scope("check", (scope) => story.step(scope, `check ${name}`));
+        await ctx.runChild(pay, name);
+      });
+    await using _ = await story.fail(mode, loop, pay);
+    expect(await story.repair()).toMatch(/^ForkMismatchError.*child:pay#0/);
+    expect(story.text).toBe("check bob, pay bob, check cyd, pay cyd, check ada");
+  });
+
+  test("fork: a loop that calls one name twice in a round pays nobody twice", async () => {
+    const story = new Story("call check ada");
+    await using _ = await story.fail(mode, (ctx) =>
+      each(async (name) => {
+        await story.step(ctx, `call check ${name}`);
+        await story.step(ctx, `call pay ${name}`);
+      }),
+    );
+    expect(await story.repair()).toMatch(/^ForkMismatchError.*afterFailure: "keep"/);
+    expect(story.text.match(/pay \w+/g)).toEqual(["pay bob", "pay cyd"]);
+  });
+
+  test("fork: goes on with the next page of a batch once that is chosen", async () => {
+    const story = new Story("pay ada");
+    await using _ = await story.fail(mode, async (ctx) => {
+      for (const page of [PEOPLE, ["dee"]])
+        await each((name) => story.step(ctx, `pay ${name}`), page);
+    });
+    expect(await story.repair()).toMatch(/^ForkMismatchError/);
+    expect(await story.fork({ afterFailure: "keep" })).toBe("completed");
+    expect(story.text).toBe("pay bob, pay cyd, pay ada, pay dee");
+  });
+
+  const RIGHT: Record<string, (story: Story, ctx: WorkflowContext) => Promise<unknown>> = {
+    "a loop of one step": (story, ctx) => each((name) => story.step(ctx, `pay ${name}`)),
+    "a loop with a mail in its catch": (story, ctx) =>
+      each((name) =>
+        story.step(ctx, `pay ${name}`).catch(async (error: unknown) => {
+          await story.step(ctx, "mail");
+          throw error;
+        }),
+      ),
+    "a loop whose last step fails": (story, ctx) =>
+      each((name) => story.step(ctx, `check ${name}`).then(() => story.step(ctx, `pay ${name}`))),
+    "steps named after their items": (story, ctx) =>
+      each(async (name) => {
+        await ctx.step(`pay ${name}`, story.act(`pay ${name}`), ONCE);
+        await ctx.step(`mail ${name}`, story.act(`mail ${name}`));
+      }),
+    "a scope for each item": (story, ctx) =>
+      each((name) =>
+        ctx.scope("person", async (scope) => {
+          await story.step(scope, `pay ${name}`);
+          await story.step(scope, `pay tip of ${name}`);
+        }),
+      ),
+    "a pool of workers with named steps": async (story, ctx) => {
+      const names = [...PEOPLE];
+      const errors: unknown[] = [];
+      const work = async (): Promise<void> => {
+        for (let name = names.shift(); name !== undefined; name = names.shift())
+          await ctx.step(name, story.act(`pay ${name}`), ONCE).catch((error) => errors.push(error));
+      };
+      await Promise.all([work(), work()]);
+      if (errors.length > 0) throw errors[0];
+    },
+  };
+  for (const [shape, fn] of Object.entries(RIGHT)) {
+    test(`fork: pays everybody once without an option: ${shape}`, async () => {
+      const story = new Story("pay ada");
+      await using _ = await story.fail(mode, (ctx) => fn(story, ctx));
+      expect(await story.repair()).toBe("completed");
+      expect(story.text.match(/pay \w\w\w(?! of)/g)?.toSorted()).toEqual(
+        PEOPLE.map((name) => `pay ${name}`),
+      );
+    });
+  }
+
+  for (const concurrency of [1, 2, Infinity]) {
+    test(`fork: the other items of a map are not after the failure: concurrency ${concurrency}`, async () => {
+      const story = new Story("check ada");
+      await using _ = await story.fail(mode, async (ctx) => {
+        const errors: unknown[] = [];
+        const pay = async (item: WorkflowContext, name: string): Promise<void> => {
+          try {
+            await story.step(item, `check ${name}`);
+            await item.sleep("1m");
+            await story.step(item, `pay ${name}`);
+          } catch (error) {
+            errors.push(error);
+          } finally {
+            await story.step(item, `unlock ${name}`);
+          }
+        };
+        await ctx.map("person", PEOPLE, pay, { concurrency });
+        if (errors.length > 0) throw errors[0];
+      });
+      const before = story.text;
+      expect(await story.repair({ afterFailure: "repeat" })).toBe("completed");
+      expect(story.text).toBe(`${before}, check ada, pay ada, unlock ada`);
+    });
+  }
+
+  test("fork: repairs every item whose error is in the failure at once", async () => {
+    const story = new Story("pay ada", "pay cyd");
+    await using _ = await story.fail(mode, (ctx) => each((name) => story.step(ctx, `pay ${name}`)));
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("pay bob, pay ada, pay cyd");
+  });
+
+  test("fork: resumes at the step whose error was thrown, not at a later one with the same text", async () => {
+    const story = new Story();
+    let isDown = true;
+    await using _ = await story.fail(mode, async (ctx) => {
+      const call = (what: string): Promise<string> =>
+        ctx.step(
+          "call",
+          (step) => (isDown ? Promise.reject(new Error("down")) : story.act(what)(step)),
+          ONCE,
+        );
+      await call("charge").catch(async (error: Error) => {
+        await story.step(ctx, "log");
+        await call("alarm").catch(() => {});
+        throw error.cause;
+      });
+    });
+    isDown = false;
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("log, charge");
+  });
+
+  for (const [where, ofStep, ofFork, text] of [
+    ["the fork", undefined, "repeat", "status failed, charge, status paid"],
+    ["the step", "repeat", undefined, "status failed, charge, status paid"],
+    ["the step, against the fork", "repeat", "keep", "status failed, charge, status paid"],
+    ["the step, which keeps", "keep", "repeat", "status failed, charge"],
+    ["nobody", undefined, undefined, "status failed, charge"],
+  ] as const) {
+    test(`fork: a step in catch runs again or not, as chosen by ${where}`, async () => {
+      const story = new Story("charge");
+      await using _ = await story.fail(mode, order(story, { afterFailure: ofStep }));
+      expect(await story.repair({ afterFailure: ofFork })).toBe("completed");
+      expect(story.text).toBe(text);
+    });
+  }
+
+  test("fork: repeats what an earlier fork, which failed again, had kept", async () => {
+    const story = new Story("charge");
+    await using _ = await story.fail(mode, order(story));
+    expect(await story.fork()).toBe("failed");
+    expect(await story.fork()).toBe("failed");
+    expect(await story.repair({ afterFailure: "repeat" })).toBe("completed");
+    expect(story.text).toBe("status failed, charge, status paid");
+  });
+
+  test("fork: does not repeat the items that an earlier fork has passed", async () => {
+    const story = new Story("pay ada", "report");
+    await using _ = await story.fail(mode, async (ctx) => {
+      await each((name) => story.step(ctx, `pay ${name}`));
+      await story.step(ctx, "report");
+    });
+    story.broken.delete("pay ada");
+    expect(await story.fork()).toBe("failed");
+    expect(await story.repair({ afterFailure: "repeat" })).toBe("completed");
+    expect(story.text).toBe("pay bob, pay cyd, pay ada, report");
+  });
+
+  for (const end of ["a step fails", "the function throws", "it is cancelled"]) {
+    test(`fork: a shielded scope in finally repeats after ${end}`, async () => {
+      const story = new Story(end === "a step fails" ? "work" : "code");
+      await using _ = await story.fail(mode, async (ctx) => {
+        try {
+          if (end === "it is cancelled") {
+            await ctx.step("stop", async () => {
+              if (story.broken.size > 0) await story.runtime.getRun("w").cancel();
+            });
+            await ctx.sleep("1h");
+          } else if (story.broken.has("code")) throw new Error("a bug");
+          await story.step(ctx, "work");
+        } finally {
+          const options = { shield: true, afterFailure: "repeat" } as const;
+          await ctx.scope("end", (scope) => story.step(scope, "release"), options);
+        }
+      });
+      expect(await story.repair()).toBe("completed");
+      expect(story.text).toBe("release, work, release");
+    });
+  }
+
+  for (const name of ["undo", "canStart"]) {
+    test(`fork: a scope of the user's may be named ${name}`, async () => {
+      const story = new Story("ship");
+      await using _ = await story.fail(mode, (ctx) =>
+        settled([
+          story.step(ctx, "ship"),
+          ctx.sleep("1m").then(() => ctx.scope(name, (scope) => story.step(scope, "charge"))),
+        ]),
+      );
+      expect(await story.repair()).toBe("completed");
+      expect(story.text).toBe("charge, ship");
+    });
+  }
+
+  test("fork: runs again the step that a compensation undid, not another of its name", async () => {
+    const story = new Story("ship");
+    await using _ = await story.fail(mode, (ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("charge", story.act("charge"), {
+          compensate: (_result, step) => void story.act("refund")(step),
+        });
+        await saga.step("charge", story.act("fee"));
+        await story.step(saga, "ship");
+      }),
+    );
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("charge, fee, refund, charge, ship");
+  });
+
+  test("fork: a node of a graph may be named undo", async () => {
+    const story = new Story("ship");
+    const graph = defineGraph({
+      name: "w",
+      version: 1,
+      start: "begin",
+      nodes: {
+        begin: { run: () => ({ nextNodes: [{ nodeName: "ship" }, { nodeName: "undo" }] }) },
+        undo: {
+          flow: (ctx) =>
+            ctx
+              .sleep("1m")
+              .then(() => story.step(ctx, "charge"))
+              .then(() => ({})),
+        },
+        ship: {
+          flow: (ctx) =>
+            ctx
+              .sleep("1h")
+              .then(() => story.step(ctx, "ship"))
+              .then(() => ({})),
+        },
+      },
+    });
+    await using runtime = await openIn(mode, [graph]);
+    story.runtime = runtime;
+    const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
+    await errorOf(run.waitForCompletion());
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("charge, ship");
+  });
+
+  for (const end of ["its attempts timed out", "its scope timed out", "a fork timed out too"]) {
+    test(`fork: a step whose outcome is unknown keeps its idempotency key: ${end}`, async () => {
+      const story = new Story("slow");
+      const charge = async (step: StepContext): Promise<void> => {
+        if (step.attempt === 1 && story.broken.size > 0) throw new Error("busy");
+        story.act("charge")(step);
+        if (story.broken.size > 0) await story.runtime.sleep("1h");
+      };
+      const retry = { maximumAttempts: 2 };
+      await using runtime = await story.fail(mode, (ctx) =>
+        end === "its scope timed out"
+          ? ctx.scope("minute", (scope) => scope.step("charge", charge), { timeout: "1m" })
+          : ctx.step("charge", charge, { timeout: "1m", retry }),
+      );
+      if (end === "a fork timed out too") {
+        expect(await story.fork()).toBe("failed");
+        const first = runtime.getRun("w", { runNumber: 1 });
+        expect(await errorOf(first.fork())).toMatchObject({ code: "ERR_FORK_REFUSED" });
+      }
+      expect(await story.repair()).toBe("completed");
+      expect(story.text).toBe("charge");
+    });
+  }
+
+  test("fork: from a compensation that is owed retries it once, and nothing else", async () => {
+    const story = new Story("ship", "refund");
+    await using runtime = await story.fail(mode, async (ctx) => {
+      const undo = (what: string) => (_result: unknown, step: StepContext) =>
+        void story.act(what)(step);
+      const placed = ctx.saga("order", async (saga) => {
+        await saga.step("hold", story.act("hold"), { compensate: undo("release") });
+        await saga.step("charge", story.act("charge"), { ...ONCE, compensate: undo("refund") });
+        await story.step(saga, "ship");
+      });
+      await placed.catch(() => story.step(ctx, "mail"));
+      throw new Error("no order");
+    });
+    const from = "order#0/undo#0/step:charge#0";
+    expect(await story.repair({ from })).toBe("failed");
+    expect(story.text).toBe("hold, charge, release, mail, refund");
+    const first = runtime.getRun("w", { runNumber: 1 });
+    expect(await errorOf(first.fork({ from }))).toMatchObject({ code: "ERR_FORK_REFUSED" });
+  });
+});
