@@ -28,8 +28,16 @@ export type RunStatus =
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `retrying`: a step has failed three or more times and is being retried.
  * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended.
+ * - `compensation`: it has ended and owes a compensation, and `failed` does not apply.
  */
-export type LookReason = "failed" | "definition" | "blocked" | "paused" | "retrying" | "schedule";
+export type LookReason =
+  | "failed"
+  | "compensation"
+  | "definition"
+  | "blocked"
+  | "paused"
+  | "retrying"
+  | "schedule";
 
 /** One row of a listing. Times are machine time, in ms since 1970. */
 export interface RunSummary {
@@ -56,7 +64,7 @@ export interface RunSummary {
   readonly needsLook: LookReason | null;
   /** Name and message of the original error behind `needsLook` or `dismissal`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
-  /** When a failed run was dismissed, and the reason, which may be empty. Absent for all other runs. */
+  /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
   readonly startedAt: number;
   /** Time at which the run ended; null while it is open. */
@@ -114,6 +122,8 @@ export interface RunDescription extends RunSummary {
   readonly forkedFrom: OriginOfFork | null;
   /** The newest run that was forked from it; null when there is none. */
   readonly forkedTo: ForkedRun | null;
+  /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
+  readonly owedCompensations: readonly string[];
 }
 
 /** One event in the history of a run. */

@@ -62,7 +62,7 @@ export function runConditions(call: string, filter: RunFilter | undefined): RunC
   const needsLook = checkFlag(`${call}.needsLook`, checked.needsLook);
   const statuses = parseStatuses(`${call}.status`, checked.status);
   return {
-    statuses: needsLook ? attentionStatuses(statuses) : statuses,
+    statuses,
     needsLook,
     workflowId: idCondition(`${call}.workflowId`, checked.workflowId),
     workflowName: workflowName ?? null,
@@ -71,12 +71,6 @@ export function runConditions(call: string, filter: RunFilter | undefined): RunC
     startedFrom: instant(`${call}.startedAfter`, checked.startedAfter),
     startedBefore: instant(`${call}.startedBefore`, checked.startedBefore),
   };
-}
-
-/** Only running and failed runs can need attention. */
-function attentionStatuses(statuses: readonly RunStatus[] | null): readonly RunStatus[] {
-  const candidates: readonly RunStatus[] = ["running", "failed"];
-  return candidates.filter((status) => statuses === null || statuses.includes(status));
 }
 
 function parseStatuses(field: string, status: RunFilter["status"]): readonly RunStatus[] | null {

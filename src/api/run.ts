@@ -366,8 +366,8 @@ export interface WorkflowRun<
    */
   delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void>;
   /**
-   * Marks a failed run and its failed children as needing no attention. It is kept, and can still be forked. Does nothing if the run has ended in another way or
-   * is already dismissed.
+   * Marks a failed run and its failed children as needing no attention. It is kept, and can still be forked. Also settles the compensations that
+   * a run owes, however it has ended. Does nothing for any other run, or one that is already dismissed.
    * @throws {RunNotEndedError} if the run is open.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *

@@ -1,5 +1,5 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
-import type { ForkRunRequest, ResultAnswer, StartedAnswer } from "../http/answers.ts";
+import type { ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
 import type { BulkRequest } from "../view/causes.ts";
 import { type ForkPreviewAnswer, previewTexts } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -69,8 +69,10 @@ export async function change(
 
 /** @throws {CommandError} for a run that has ended in a way that a dismissal does not change. */
 async function checkFailed(client: ApiClient, id: string, run: string | undefined): Promise<void> {
-  const { status } = await client.request<ResultAnswer>(runPath(id, "result"), { query: { run } });
-  if (status === "failed" || status === "running") return;
+  const { status, needsLook, dismissal } = await client.request<RunAnswer>(runPath(id), {
+    query: { run },
+  });
+  if (status === "failed" || status === "running" || needsLook !== null || dismissal) return;
   const message = `Expected a failed run of ${JSON.stringify(id)} to dismiss, found one that is ${status}`;
   throw new CommandError(message, EXIT.refused);
 }

@@ -271,6 +271,7 @@ export class RemoteService implements api.WorkflowService {
       memo: objectOf(run.memo, "memo"),
       // An older node sends none.
       metadata: run.metadata ?? {},
+      owedCompensations: run.owedCompensations ?? [],
     };
   }
 
@@ -331,8 +332,10 @@ export class RemoteService implements api.WorkflowService {
     return new Map(Object.entries(answer.groups ?? { [ALL_RUNS]: answer.count ?? 0 }));
   }
 
-  countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
-    return this.#read({ parts: ["needs-look"] }, bounds);
+  async countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
+    const counts: LookCounts = await this.#read({ parts: ["needs-look"] }, bounds);
+    // An older node sends no `compensation`.
+    return { ...counts, compensation: counts.compensation ?? 0 };
   }
 
   setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {

@@ -47,6 +47,8 @@ export type NewRun = Omit<
   readonly pauseSeq?: number | null | undefined;
   /** The newest run that was forked from it. @defaultValue none */
   readonly forkedTo?: RunName | undefined;
+  /** Keys of the compensations that it owes. @defaultValue none */
+  readonly owed?: readonly string[] | undefined;
 };
 
 /** A definition that active runs were started with. */
@@ -73,6 +75,8 @@ const STARTED_AT_ONCE = 2 ** 27;
 const pauseSeqs = new WeakMap<MachineRun, number>();
 /** Newest fork of each active run that has one, which is rarer still. */
 const forks = new WeakMap<MachineRun, RunName>();
+/** The compensations that active runs owe. */
+const owedKeys = new WeakMap<MachineRun, readonly string[]>();
 /** When runs that had to wait started executing. */
 const executionStarts = new WeakMap<MachineRun, number>();
 
@@ -109,6 +113,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.suspendedThrough = run.suspendedThrough;
     this.pauseSeq = run.pauseSeq ?? null;
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
+    if (run.owed !== undefined) this.owed = run.owed;
     // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
     // pieces.
     const { buffer, byteOffset, length } = run.runId;
@@ -163,6 +168,16 @@ export class MachineRun implements ActiveRun, TailOwner {
   /** Records that another run was forked from it. */
   forked(to: RunName): void {
     forks.set(this, to);
+  }
+
+  /** Keys of the compensations that it owes; never empty. */
+  get owed(): readonly string[] | undefined {
+    return owedKeys.get(this);
+  }
+
+  set owed(keys: readonly string[]) {
+    if (keys.length > 0) owedKeys.set(this, keys);
+    else owedKeys.delete(this);
   }
 
   get executingSince(): number | undefined {
@@ -390,6 +405,8 @@ const TROUBLED_ATTEMPTS = 3;
 export class TroubledRuns {
   /** Number of failed runs. */
   failed = 0;
+  /** Status keys of the other ended runs that owe a compensation. */
+  readonly owing: Set<string> = new Set();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
@@ -489,6 +506,7 @@ export function loadedRun(
     flags: record.flags,
     pauseSeq: record.pauseSeq,
     forkedTo: record.forkedTo,
+    owed: record.owed,
     suspendedThrough: record.suspendedThrough,
     retentionMs: record.retentionMs,
   };

@@ -8,13 +8,12 @@
  */
 
 import { isChildKey } from "../model/base/operation-key.ts";
-import type { Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
+import type { Command, Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,
   encodeRunRecord,
-  isOpenFailure,
   RUN_FLAGS,
   unpackHistory,
 } from "../model/run-record.ts";
@@ -27,6 +26,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { linkToSchedule } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
 import { awaitChild, keepSettled, takeOverAttempts } from "./operations.ts";
+import { divideOwed, indexOwing, supersede } from "./owed.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
 import { findRun, type RunView, readHead } from "./run-view.ts";
@@ -77,10 +77,10 @@ export function startFork(
   { source, newest, head }: { source: RunView; newest: RunView | undefined; head: WorkflowHead },
   changes: BatchChanges,
 ): MachineRun {
-  // Forking the run acknowledges the failure.
-  if (isOpenFailure(newest)) changes.runs.troubled.failed -= 1;
-  const run = new Fork(command, source, changes).createRun(head);
-  noteFork(source, run, changes);
+  supersede(newest, changes);
+  const { run, owed } = new Fork(command, source, changes).createRun(head);
+  if (owed.length === 0) indexOwing(source, source, false, changes);
+  noteFork({ ...source, owed }, run, changes);
   return run;
 }
 
@@ -121,8 +121,8 @@ class Fork {
     this.#recordOf = recordsOf(source, changes);
   }
 
-  /** Creates the run. `head` is the previous head of its workflow id. */
-  createRun(head: WorkflowHead): MachineRun {
+  /** Creates the run. `head` is the previous head of its workflow id. `owed` are the compensations that stay with the source. */
+  createRun(head: WorkflowHead): { run: MachineRun; owed: string[] } {
     const changes = this.#changes;
     const { start, place, openChildren = [] } = this.#command;
     const { copiedThrough } = start.forkedFrom;
@@ -154,8 +154,21 @@ class Fork {
       run.setFlag("adoptsChildren");
       awaitChild(run, { key, child: undefined }, changes);
     }
+    const owed = this.#takeOverOwed(run, [...copied, ...kept]);
     putRunRecord(run, changes);
-    return run;
+    return { run, owed };
+  }
+
+  /** Gives the fork its share of the compensations that an ended source owes, and returns the rest. */
+  #takeOverOwed(run: MachineRun, events: readonly Entry[]): string[] {
+    const { owed, status, historyLength } = this.#source;
+    if (owed === undefined || status === "running") return [];
+    const later: Command[] = [];
+    for (let seq = this.#command.start.forkedFrom.copiedThrough + 1; seq < historyLength; seq += 1)
+      later.push(copyOf(this.#recordOf(seq)).command);
+    const shares = divideOwed(owed, { carried: events.map(({ command }) => command), later });
+    run.owed = shares.fork;
+    return shares.source;
   }
 
   /**

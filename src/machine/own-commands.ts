@@ -45,6 +45,7 @@ import {
   setTimer,
   startAttempt,
 } from "./operations.ts";
+import { noteCompensation } from "./owed.ts";
 import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -76,6 +77,7 @@ export function applyToRun(
     case "Checkpoint":
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
+      if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);
       if (run.is("hasStreams")) endWriter(run, command.key, changes);
       return APPLIED;
     case "UpdateCompleted":

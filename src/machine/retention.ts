@@ -70,6 +70,7 @@ import { forgetAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_REACHED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { recordsOf } from "./forks.ts";
+import { indexOwing } from "./owed.ts";
 import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./requests.ts";
 import { copyOf, endedKey } from "./run-events.ts";
 import { findRun, type RunView, readHead } from "./run-view.ts";
@@ -355,18 +356,19 @@ function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
   return forks;
 }
 
-/** Dismisses a failed run. The first dismissal stays. */
+/** Dismisses a run that has failed or owes a compensation. The first dismissal stays. */
 export function applyDismiss(command: RunDismiss, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
   const record = endedRecord(command, changes);
-  if (record !== undefined && isOpenFailure(record)) {
+  if (record !== undefined && (isOpenFailure(record) || record.owed !== undefined)) {
     changes.putReadable(
       runKey(run),
-      encodeRunRecord({ ...record, dismissedAt: changes.machineTime }),
+      encodeRunRecord({ ...record, dismissedAt: changes.machineTime, owed: undefined }),
     );
     changes.put(dismissalKey(run), new TextEncoder().encode(command.reason));
-    if (readHead(changes, run.workflowId).runNumber === run.runNumber)
+    if (isOpenFailure(record) && readHead(changes, run.workflowId).runNumber === run.runNumber)
       changes.runs.troubled.failed -= 1;
+    indexOwing(run, record, false, changes);
     changes.effects.push({ type: "dismissed", runs: [run] });
   }
   recordDone(command, changes);
@@ -427,6 +429,7 @@ function forget(
   changes.removeReadable(runKey(run));
   changes.remove(statusKey(run, record));
   if (record.dismissedAt !== undefined) changes.remove(dismissalKey(run));
+  indexOwing(run, record, false, changes);
   changes.remove(endedKey(run, record));
   const { workflowId, runNumber } = run;
   const { startedAt, flags } = record;

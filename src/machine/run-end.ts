@@ -13,6 +13,7 @@ import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, notifyParent } from "./children.ts";
 import { enqueueFailureHandler } from "./failure-handlers.ts";
+import { indexOwing } from "./owed.ts";
 import {
   activeStart,
   type Entry,
@@ -65,6 +66,7 @@ export function endRun(
   changes.runs.remove(run);
   changes.endedRuns += 1;
   if (status === "failed") changes.runs.troubled.failed += 1;
+  else indexOwing(run, record, true, changes);
   changes.effects.push({ type: "runEnded", run, status, event });
   if (run.is("hasParent")) notifyParent(run, { ...entry, status }, changes);
 }

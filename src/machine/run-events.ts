@@ -144,6 +144,7 @@ export function runningRecord(run: MachineRun, runId: Uint8Array = run.runId): R
     flags: run.flags,
     pauseSeq: run.pauseSeq,
     forkedTo: run.forkedTo,
+    owed: run.owed,
   };
 }
 

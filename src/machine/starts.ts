@@ -21,7 +21,6 @@ import {
   decodeHistoryRecord,
   decodeRequestRecord,
   encodeHead,
-  isOpenFailure,
   type RequestRecord,
   RUN_FLAGS,
   type WorkflowHead,
@@ -43,6 +42,7 @@ import { handleCancel } from "./calls.ts";
 import { inheritChildren, linkToParent, parentOf } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
 import { deadlineAfter, moveDeadline, putQueueEntry, setTimer } from "./operations.ts";
+import { supersede } from "./owed.ts";
 import { pause } from "./pauses.ts";
 import { keepQueueSlot } from "./queues.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
@@ -113,8 +113,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const decision = decideStart(command, newest);
   if (decision === "replace") replace(workflowId, changes);
   if (decision === "start" || decision === "replace") {
-    // Starting the workflow again acknowledges the failure.
-    if (isOpenFailure(newest)) changes.runs.troubled.failed -= 1;
+    supersede(newest, changes);
     const run = startRun(entry, { runNumber: newestNumber, runsKept }, changes);
     if (signal !== undefined) deliverFirstSignal(run, { ...command, signal }, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);

@@ -62,10 +62,12 @@ export interface RunRecord {
   readonly pauseSeq: number | null;
   /** The newest run that was forked from it. @defaultValue none */
   readonly forkedTo?: RunName | undefined;
-  /** Machine time at which a failed run was dismissed. @defaultValue it was not */
+  /** Machine time at which the run was dismissed. @defaultValue it was not */
   readonly dismissedAt?: number | undefined;
   /** Keys of the steps whose recorded attempts had no outcome at its end. Only in runs of replay rules 2. @defaultValue none */
   readonly startedSteps?: readonly string[] | undefined;
+  /** Keys of the compensations that it owes (machine/owed.ts); never empty. @defaultValue none */
+  readonly owed?: readonly string[] | undefined;
 }
 
 /** A pending operation: a timer (`attempt` 0), or a step during or between attempts. */
@@ -153,6 +155,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     forkedTo: record.forkedTo ?? null,
     dismissedAt: record.dismissedAt ?? null,
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
+    owed: record.owed === undefined ? null : [...record.owed],
   }).finish(UNTIL_SAVED);
 }
 
@@ -181,6 +184,7 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     ...(wire.forkedTo ? { forkedTo: forkedToFromWire(wire.forkedTo) } : null),
     ...(dismissedAt === null ? null : { dismissedAt }),
     ...(wire.startedSteps.length > 0 ? { startedSteps: wire.startedSteps } : null),
+    ...(wire.owed.length > 0 ? { owed: wire.owed } : null),
   };
 }
 

@@ -62,6 +62,7 @@ export interface BulkAnswer {
 
 const REASONS = {
   failed: "failed",
+  compensation: "owes a compensation",
   retrying: "retrying",
   paused: "paused, out of attempts",
   blocked: "blocked",

@@ -1,5 +1,5 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
-import type { PendingOperation, RunSummary } from "../api/description.ts";
+import type { PendingOperation, RunDescription, RunSummary } from "../api/description.ts";
 import { lengthText, timesText } from "./format.ts";
 import { operationName } from "./operation-name.ts";
 
@@ -62,6 +62,10 @@ const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", 
 
 /** Returns the status of a run at `now`, which is machine time in ms. */
 export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
+  if (run.needsLook === "compensation") {
+    const { text } = summarizeStatus({ ...run, needsLook: null }, now);
+    return { mark: "look", text: `${text}; owes a compensation`, cause: null };
+  }
   const { rootCause: cause, startedAt, closedAt } = run;
   const length = lengthText((closedAt ?? now) - startedAt);
   switch (run.status) {
@@ -88,6 +92,28 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
     default:
       return { mark: "ended", text: `Continued as new after ${length}`, cause: null };
   }
+}
+
+const OWED_SHOWN_MAX = 10;
+
+/** Returns a line for each compensation that a run owes, with what to do about it. */
+export function owedTexts(
+  run: Pick<RunDescription, "workflowId" | "runNumber" | "status" | "owedCompensations">,
+): string[] {
+  // An older node sends none.
+  const owed = run.owedCompensations ?? [];
+  const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  const name = `${quoted(run.workflowId)} --run ${run.runNumber}`;
+  const retry = run.status === "running" ? "Retry it once the run has ended" : "Retry it";
+  const lines = owed.slice(0, OWED_SHOWN_MAX).map((key) => {
+    // A fork would continue as new a second time.
+    const advice =
+      run.status === "continuedAsNew"
+        ? `Undo its step by hand, then: raftwork dismiss ${name}`
+        : `${retry}: raftwork fork ${name} --from ${quoted(key)}`;
+    return `Owes the compensation ${operationName(key).name}. ${advice}`;
+  });
+  return owed.length > lines.length ? [...lines, `and ${owed.length - lines.length} more`] : lines;
 }
 
 function runningOf(run: StatusInput, now: number): StatusSummary {

@@ -11,6 +11,7 @@ const NOTHING: LookCounts = {
   paused: 0,
   retrying: 0,
   schedule: 0,
+  compensation: 0,
 };
 
 /** Five attempts in four minutes. */

@@ -66,7 +66,7 @@ export interface RunDelete extends EndedRunCall {
   readonly isDecided?: boolean | undefined;
 }
 
-/** Marks a failed run as needing no attention. */
+/** Marks a run that has failed or owes a compensation as needing no attention. */
 export interface RunDismiss extends EndedRunCall {
   readonly type: "RunDismiss";
   readonly reason: string;

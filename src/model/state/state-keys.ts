@@ -22,7 +22,8 @@
  * requestTime/<machine time>/<workflow id>NUL<request id in hex>   requests by age; no value
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value
  * status/<status>0                                    fence after the runs of a status; no value
- * dismissal/<workflow id>NUL<run number>              reason for which a failed run was dismissed, in UTF-8
+ * dismissal/<workflow id>NUL<run number>              reason for which a run was dismissed, in UTF-8
+ * owed/<key under status/>                            ended runs that owe a compensation; no value
  * attributes/<workflow id>NUL<run number>             attributes of a run
  * attribute/<name>NUL<value>NUL<started at>/<workflow id>NUL<run number>   runs by attribute and start; no value
  * closed/<closed at>/<workflow id>NUL<run number>     ended runs by their end; no value
@@ -88,6 +89,16 @@ export function runKey(run: RunName): string {
 /** Key of the reason for which a run was dismissed. */
 export function dismissalKey(run: RunName): string {
   return `dismissal/${runPart(run)}`;
+}
+
+/** Key of a run that owes a compensation, from its status key. */
+export function owedKey(keyOfStatus: string): string {
+  return `owed/${keyOfStatus}`;
+}
+
+/** All runs that owe a compensation. */
+export function allOwing(): KeyRange {
+  return below(owedKey(""));
 }
 
 /** Key of one history event, or of a whole history of which it is the last. */

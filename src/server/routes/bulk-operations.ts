@@ -126,7 +126,7 @@ export class BulkOperation {
       const applies =
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
-          : needsLook === "failed";
+          : needsLook === "failed" || (needsLook === "compensation" && action === "dismiss");
       const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;

@@ -64,7 +64,15 @@ const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
   running: number,
   failedAgain: number,
 });
-const REASONS = ["failed", "definition", "blocked", "paused", "retrying", "schedule"] as const;
+const REASONS = [
+  "failed",
+  "compensation",
+  "definition",
+  "blocked",
+  "paused",
+  "retrying",
+  "schedule",
+] as const;
 const causeAnswer = v.object({
   id: v.string(),
   workflowName: nullableText,

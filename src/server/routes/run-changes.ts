@@ -202,7 +202,8 @@ export const runCalls: readonly Route[] = [
     method: "POST",
     path: "/runs/{id}/dismiss",
     role: "operate",
-    summary: "Marks a failed run as needing no attention, and keeps it",
+    summary:
+      "Marks a run that has failed or owes a compensation as needing no attention, and keeps it",
     idempotencyKey: ONCE,
     query,
     body: reasonBody,

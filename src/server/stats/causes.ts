@@ -13,7 +13,7 @@ import type { ListAnswer } from "../../api/service.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { readFields } from "../../model/failure.ts";
 import { isOpenFailure } from "../../model/run-record.ts";
-import type { RunName } from "../../model/state/state-keys.ts";
+import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { CauseAnswer } from "../../view/causes.ts";
 import { operationName } from "../../view/operation-name.ts";
@@ -131,10 +131,13 @@ export class Causes {
     await node.inSlices(failed.values(), (run) => {
       addTo(groups, { run, origin: originOf(run, failed) }, areHidden);
     });
-    await this.#forEach("running", (name) => {
-      const run = runningMember(node, name);
+    const add = (name: RunName): void => {
+      const run = otherMember(node, name);
       if (run !== null) addTo(groups, { run, origin: run }, areHidden);
-    });
+    };
+    await this.#forEach("running", add);
+    const { owing } = node.core.group.reader.state.machine.troubled;
+    await node.inSlices([...owing], (key) => add(parseStatusKey(key)));
     const bySize = (one: Group, other: Group): number =>
       other.runs.length - one.runs.length || compareUtf8(one.key, other.key);
     const largest = new Set(await firstOf(node, groups.values(), CAUSES_MAX, bySize));
@@ -241,12 +244,16 @@ function failedMember({ core }: ServedNode, workflowId: string): Member | null {
   };
 }
 
-function runningMember({ core }: ServedNode, name: RunName): Member | null {
+/** Returns the member for a run that is open or owes a compensation. */
+function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const run = core.group.reader.statusSummary(name);
-  if (run?.status !== "running" || run.needsLook === null) return null;
+  if (run === null || run.needsLook === null || run.needsLook === "failed") return null;
   const { workflowId, runNumber, workflowName, startedAt, needsLook: reason } = run;
   const [worst] = run.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
   const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
+  const owed =
+    reason === "compensation" ? core.group.reader.findRun(workflowId, runNumber)?.owed : [];
+  const key = isOfStep ? worst.key : owed?.[0];
   return {
     workflowId,
     runNumber,
@@ -254,7 +261,7 @@ function runningMember({ core }: ServedNode, name: RunName): Member | null {
     startedAt,
     closedAt: null,
     reason,
-    step: isOfStep ? operationName(worst.key).name : null,
+    step: key === undefined ? null : operationName(key).name,
     child: null,
     error: shortened(run.rootCause ?? ""),
   };

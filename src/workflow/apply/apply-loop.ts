@@ -40,10 +40,12 @@ import type {
 import {
   allHeads,
   allOperations,
+  allOwing,
   allRequests,
   headKey,
   historyKey,
   MACHINE_KEY,
+  owedKey,
   parseStatusKey,
   parseWorkflowId,
   type RunName,
@@ -500,6 +502,8 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   await restoreOperations(machine, disk);
   await restoreQueues(machine, disk);
   machine.restoreFailed(await countFailed(disk));
+  for await (const page of disk.scan(allOwing()))
+    for (const { key } of page) machine.troubled.owing.add(key.slice(owedKey("").length));
 }
 
 /** Restores the settings of queues, and the start times of their runs. */

@@ -48,8 +48,8 @@ export class NeedsAttention {
   /** Returns why a run needs attention; null if it does not. */
   reasonOf(run: RunView): LookReason | null {
     const { machine } = this.#options;
-    if (run.status === "failed")
-      return isOpenFailure(run) && machine.isNewest(run) ? "failed" : null;
+    if (isOpenFailure(run) && machine.isNewest(run)) return "failed";
+    if (run.status !== "running") return run.owed === undefined ? null : "compensation";
     const active = machine.activeRun(run.workflowId);
     return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
   }
@@ -76,6 +76,7 @@ export class NeedsAttention {
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
     if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
+    if (reason === "compensation") return "A compensation has failed, so its saga is not undone";
     if (reason === "schedule") {
       const active = this.#options.machine.activeRun(run.workflowId);
       const scheduleId = JSON.stringify(active && this.#blocking.get(active));
@@ -88,9 +89,17 @@ export class NeedsAttention {
   /** Counts the runs for each reason. */
   counts(): LookCounts {
     const { machine, runStatus } = this.#options;
-    const { failed, exhausted, retrying } = machine.troubled;
+    const { failed, exhausted, retrying, owing } = machine.troubled;
     const schedule = this.#onlyBlocking().length;
-    const counts = { failed, definition: 0, blocked: 0, paused: 0, retrying: 0, schedule };
+    const counts = {
+      failed,
+      definition: 0,
+      blocked: 0,
+      paused: 0,
+      retrying: 0,
+      schedule,
+      compensation: owing.size,
+    };
     counts.paused = exhausted.size;
     counts.retrying = retrying.size;
     // A run counts for the first of its reasons.
@@ -113,24 +122,33 @@ export class NeedsAttention {
   }
 
   /**
-   * Returns the rows that a scan of running runs would find for those that need attention. Returns null if the scan is needed: there is no
-   * list of the runs whose definition is missing.
+   * Returns the rows that a scan by status would find for the runs that need attention. Returns null if the scan is needed: there is no
+   * list of the failed runs, or of those whose definition is missing.
    */
   rowsOf(scan: ListingScan): readonly StateRow[] | null {
-    const runs = scan.status === "running" ? this.activeRuns() : null;
+    const { status, range, limit } = scan;
+    if (status === null || status === "failed") return null;
+    const keys =
+      status === "running" ? this.#activeKeys(scan) : [...this.#options.machine.troubled.owing];
+    if (keys === null) return null;
+    return keys
+      .filter((key) => compareUtf8(key, range.gte) >= 0 && compareUtf8(key, range.lt) < 0)
+      .sort((one, other) => compareUtf8(other, one))
+      .slice(0, limit)
+      .map((key) => ({ key, value: NO_VALUE }));
+  }
+
+  /** Returns the status keys of the active runs that may be among the rows of a scan. */
+  #activeKeys({ span, limit }: ListingScan): string[] | null {
+    const runs = this.activeRuns();
     if (runs === null) return null;
-    const { span, range, limit } = scan;
     const last = span.below === null ? span.startedBefore : runAt(span.below).startedAt;
     // Comparing start times first avoids building a key for each run. Those that started at `last` may be on either side of the cursor.
     const starts = runs.map(({ startedAt }) => startedAt).filter((at) => at < (last ?? Infinity));
     const oldest = new Float64Array(starts).sort().at(-limit) ?? 0;
     return runs
       .filter(({ startedAt }) => startedAt >= oldest && startedAt <= (last ?? Infinity))
-      .map((run) => statusKey(run, { status: "running", startedAt: run.startedAt }))
-      .filter((key) => compareUtf8(key, range.gte) >= 0 && compareUtf8(key, range.lt) < 0)
-      .sort((one, other) => compareUtf8(other, one))
-      .slice(0, limit)
-      .map((key) => ({ key, value: NO_VALUE }));
+      .map((run) => statusKey(run, { status: "running", startedAt: run.startedAt }));
   }
 
   /** Returns the active runs that need attention; null if a definition is missing. */

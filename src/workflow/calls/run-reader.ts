@@ -196,6 +196,7 @@ export class RunReader {
       metadata: decodeMetadata(lastStart?.metadata),
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
+      owedCompensations: run.owed ?? [],
     };
   }
 

@@ -1,0 +1,79 @@
+/**
+ * Owed compensations: a compensation that has failed is owed until it succeeds in a fork, or its run is dismissed or removed. The run
+ * record has the keys. Only runs of replay rules 3 record which steps are compensations, so no other run owes any.
+ *
+ * Invariant: an ended run that owes one is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
+ */
+import { pathsAround, scopeOfKey } from "../model/base/operation-key.ts";
+import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
+import type { Checkpoint, Command } from "../model/commands/command.ts";
+import { isOpenFailure, type RunRecord } from "../model/run-record.ts";
+import { owedKey, type RunName, statusKey } from "../model/state/state-keys.ts";
+import type { MachineRun } from "./active-runs.ts";
+import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
+import { putRunRecord } from "./run-events.ts";
+import type { RunView } from "./run-view.ts";
+
+/** Records the outcome of a compensation. */
+export function noteCompensation(
+  run: MachineRun,
+  { key, outcome }: Checkpoint,
+  changes: BatchChanges,
+): void {
+  const { owed = [] } = run;
+  const hasFailed = outcome.type === "failure";
+  if (hasFailed === owed.includes(key)) return;
+  run.owed = hasFailed ? [...owed, key] : owed.filter((one) => one !== key);
+  putRunRecord(run, changes);
+}
+
+/** Adds an ended run to the index, or removes it. Does nothing if its record owes nothing. */
+export function indexOwing(
+  run: RunName,
+  record: Pick<RunRecord, "status" | "startedAt" | "owed">,
+  isOwing: boolean,
+  changes: BatchChanges,
+): void {
+  if (record.owed === undefined) return;
+  const key = statusKey(run, record);
+  if (isOwing) {
+    changes.runs.troubled.owing.add(key);
+    changes.put(owedKey(key), NO_VALUE);
+  } else if (changes.runs.troubled.owing.delete(key)) changes.remove(owedKey(key));
+}
+
+/** Called before the next run of a workflow id starts. That acknowledges a failure, but not what the run owes. */
+export function supersede(newest: RunView | null | undefined, changes: BatchChanges): void {
+  if (!newest || !isOpenFailure(newest)) return;
+  changes.runs.troubled.failed -= 1;
+  indexOwing(newest, newest, true, changes);
+}
+
+/**
+ * Divides what a run owes between it and its fork. `carried` are the events that the fork has, and `later` those after the copied ones.
+ *
+ * The run keeps a compensation if the fork does not have the step that it undoes. The fork owes one whose failure it has, or among whose
+ * siblings it resumes. Any other belongs to a saga that the fork continues, and is owed again if it fails again.
+ */
+export function divideOwed(
+  owed: readonly string[],
+  { carried, later }: Readonly<Record<"carried" | "later", readonly Command[]>>,
+): Record<"source" | "fork", string[]> {
+  const settled = carried.flatMap((one) => (one.type === "Checkpoint" ? one.key : []));
+  const has = new Set(settled.flatMap((key) => [key, ...pathsAround(key)]));
+  const undone = new Map<string, string>();
+  for (const one of later) {
+    const undoes = one.type === "Checkpoint" ? one.call?.undoes : undefined;
+    if (undoes === undefined || undoes === UNDOES_UNNAMED || undoes === UNDOES_EARLIER) continue;
+    if ("key" in one) undone.set(one.key, undoes);
+  }
+  const [next] = later;
+  const resumesIn = next !== undefined && "key" in next ? scopeOfKey(next.key) : undefined;
+  const isOfFork = (key: string): boolean => has.has(key) || scopeOfKey(key) === resumesIn;
+  // A compensation that names no step stands for its whole saga.
+  const isLeft = (key: string): boolean => !has.has(undone.get(key) ?? pathsAround(key)[1] ?? "");
+  return {
+    source: owed.filter((key) => !isOfFork(key) && isLeft(key)),
+    fork: owed.filter(isOfFork),
+  };
+}
