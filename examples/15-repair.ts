@@ -11,6 +11,7 @@ import { defineWorkflow, type WorkflowDefinition, WorkflowRuntime } from "raftwo
 import { serve } from "raftwork/server";
 
 let reservations = 0;
+const statuses = new Map<string, string>();
 
 /** The same workflow before and after the bug was mended. */
 function orderWith(centsOf: (price: string) => number): WorkflowDefinition<string, string> {
@@ -23,7 +24,16 @@ function orderWith(centsOf: (price: string) => number): WorkflowDefinition<strin
       if (Number.isNaN(cents)) throw new RangeError(`${price} is not a price`);
       return `${cents} cents`;
     };
-    return ctx.step("charge", charge, { retry: { maximumAttempts: 1 } });
+    const mark = (status: string) => (): void => void statuses.set(ctx.workflowId, status);
+    try {
+      const charged = await ctx.step("charge", charge, { retry: { maximumAttempts: 1 } });
+      await ctx.step("mark", mark("paid"));
+      return charged;
+    } catch (error) {
+      // This is error handling, so a fork must not take its result for that of the step above.
+      await ctx.step("mark", mark("failed"), { afterFailure: "repeat" });
+      throw error;
+    }
   });
 }
 
@@ -62,5 +72,7 @@ const { runs } = await after.listRuns({ status: "running" });
 await Promise.all(runs.map(({ workflowId }) => after.getRun(workflowId).waitForCompletion()));
 const { all } = await after.countNeedsLook();
 console.log(`${all} need attention, ${reservations} reservations for ${orders.length} orders`);
+const paid = [...statuses.values()].filter((status) => status === "paid");
+console.log(`${paid.length} orders are marked as paid`);
 await after.close();
 await rm(dataDir, { recursive: true });

@@ -141,6 +141,7 @@ test("15: failed orders resume at the failed step after the program is fixed", a
     "12 resumed, 0 could not be resumed",
     "order-1 is charged: 150 cents",
     "0 need attention, 20 reservations for 20 orders",
+    "20 orders are marked as paid",
   ]);
 });
 
