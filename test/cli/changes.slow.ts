@@ -40,6 +40,18 @@ const print = defineWorkflow({ name: "print", version: 1 }, async (ctx, page: nu
   await ctx.step("render", render, { retry: { maximumAttempts: 1 } });
 });
 
+const refunds = defineWorkflow({ name: "refunds", version: 1 }, async (ctx) => {
+  const compensate = (): void => {
+    if (!isFixed) throw new Error("bank is down");
+  };
+  await ctx
+    .saga("pay", async (saga) => {
+      await saga.step("charge", () => {}, { compensate, retry: { maximumAttempts: 1 } });
+      throw new Error("no carrier");
+    })
+    .catch(() => {});
+});
+
 const offer = defineWorkflow({ name: "offer", version: 1 }, async (ctx) => {
   const price = await ctx.promise("price").value;
   await ctx.step("print", () => {});
@@ -55,7 +67,7 @@ const book = defineWorkflow({ name: "book", version: 1 }, async (ctx) => {
 let served: Served;
 let shell: Shell;
 beforeEach(async () => {
-  served = await openServed([cart, letter, print, offer, book]);
+  served = await openServed([refunds, cart, letter, print, offer, book]);
   shell = new Shell(served.server.url);
 });
 afterEach(async () => {
@@ -180,6 +192,19 @@ test("runs are dismissed and deleted, by id and by cause", async () => {
   expect(await shell.run("raftwork dismiss p-5 2>&1 || echo refused")).toContain(
     'Expected a failed run of "p-5" to dismiss, found one that is completed\nrefused\n',
   );
+});
+
+test("describe names the command that retries an owed compensation, and dismiss settles one", async () => {
+  isFixed = false;
+  for (const workflowId of ["it's", "r-2"])
+    await served.runtime.runWorkflow(refunds, undefined, { workflowId });
+  isFixed = true;
+  const described = await shell.run(`raftwork describe "it's"`);
+  expect(described).toContain("; owes a compensation\n");
+  await shell.run(/Retry it: (.*)/.exec(described)?.[1] ?? "false");
+  await served.runtime.getRun("it's", { runNumber: 2 }).waitForCompletion();
+  expect(await shell.run("raftwork dismiss r-2")).toBe("r-2  dismissed\n");
+  expect((await served.runtime.countNeedsLook()).all).toBe(0);
 });
 
 test("promises are settled by name, and a dry run names what a fork would repeat", async () => {

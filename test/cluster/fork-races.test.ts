@@ -6,6 +6,8 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { defineQueue } from "../../src/api/queue.ts";
 import type { WorkflowRuntime } from "../../src/index.ts";
+import { LEVELS } from "../../src/model/base/levels.ts";
+import { COMMAND_LEVEL, OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { ProposedCall } from "../../src/workflow/calls/proposed-call.ts";
 import type { NodeCluster } from "../support/cluster.ts";
 import { openWithLeader } from "./open.ts";
@@ -16,7 +18,7 @@ const DELAYS_MS = [0, 1, 2, 3, 4, 5, 6, 7];
 type Call = (node: WorkflowRuntime, ids: readonly string[]) => Promise<unknown>;
 
 /** A cluster in which an order of some depth has a chain of children, the last of which charges and ships. */
-async function openShop() {
+async function openShop(known = COMMAND_LEVEL) {
   const state = { isFixed: false, effects: [] as string[] };
   const queue = defineQueue({ name: "orders", concurrency: 10 });
   const order = defineWorkflow({ name: "order", version: 1, queue }, async (ctx, depth: number) => {
@@ -28,7 +30,11 @@ async function openShop() {
     };
     return ctx.step("ship", ship, ONCE);
   });
-  const at = await openWithLeader({ seed: 1, workflows: [order] });
+  const at = await openWithLeader({
+    seed: 1,
+    workflows: [order],
+    commandLevels: { ...OWN_COMMAND_LEVELS, known },
+  });
   await at.leadBy("n1");
   const leader = at.node("n1");
   let orders = 0;
@@ -179,4 +185,12 @@ describe("a delete with children", () => {
       expect([await late(), await at.wait(leader.countRuns({}))]).toEqual(["done", 0]);
     },
   );
+});
+
+test("forks and deletes with children work while the members do not know their checks", async () => {
+  const { at, leader, fail } = await openShop(LEVELS.forkInheritance);
+  const [top = ""] = await fail(1);
+  await at.wait((await at.wait(at.node("n2").getRun(top).fork())).waitForCompletion());
+  await at.wait(at.node("n2").getRun(top).delete({ children: true }));
+  expect(await at.wait(leader.countRuns({}))).toBe(0);
 });

@@ -12,7 +12,16 @@ const notify = defineWorkflow({ name: "notify_owner", version: 1 }, async () => 
 const card = defineWorkflow({ name: "card", version: 1, onFailure: notify }, async () => {
   throw new Error("declined");
 });
-const shop = useShop([parse, folder, notify, card]);
+const refunds = defineWorkflow({ name: "refunds", version: 1 }, async (ctx) => {
+  const compensate = () => Promise.reject(new Error("bank is down"));
+  await ctx
+    .saga("pay", async (saga) => {
+      await saga.step("charge", () => {}, { compensate, retry: { maximumAttempts: 1 } });
+      throw new Error("no carrier");
+    })
+    .catch(() => {});
+});
+const shop = useShop([refunds, parse, folder, notify, card]);
 
 async function failFiles(prefix: string): Promise<void> {
   const fail = (_: unknown, at: number) =>
@@ -87,3 +96,17 @@ for (const [relative, workflow] of [
       expect(await shop.runtime.countRuns({})).toBe(before - 2);
     },
   );
+
+async function owe(round: number): Promise<string> {
+  await shop.runtime.runWorkflow(refunds, undefined, { workflowId: `owes-${round}` });
+  return `?run=owes-${round}`;
+}
+
+task(shop, "dismiss an owed compensation", { clicks: 3, prepare: owe }, async ({ page, click }) => {
+  const advice = page.locator(".status-banner").getByText("--from 'pay#0/undo#0/step:charge#0'");
+  await advice.waitFor();
+  await click(page.locator("header.title").getByRole("button", { name: /^More/ }));
+  await click(page.getByRole("button", { name: "Dismiss", exact: true }));
+  await click(page.getByRole("dialog").getByRole("button", { name: /^Dismiss/ }));
+  await advice.waitFor({ state: "detached" });
+});
