@@ -1,31 +1,49 @@
 /** Runs and judges programs, and turns a failing one into a short report. */
-import * as fc from "fast-check";
 import { runProgram } from "./driver.ts";
-import { programs } from "./grammar.ts";
-import type { Violation } from "./ledger.ts";
+import { smaller } from "./grammar.ts";
+import { type EndedRun, runName, type Violation } from "./ledger.ts";
 import { judge } from "./oracle.ts";
 import { type Program, print } from "./program.ts";
 
 export async function violationsOf(program: Program, nodes: number): Promise<Violation[]> {
-  return judge(await runProgram(program, nodes));
+  return judge(await runProgram(program, nodes)).violations;
 }
 
-/** Returns the smallest program that fast-check finds to violate the same check. */
+/** Returns a program that violates the same check, and of which nothing can be left out. */
 export async function shrink(program: Program, nodes: number, check: string): Promise<Program> {
-  const property = fc.asyncProperty(programs, async (smaller) =>
-    (await violationsOf(smaller, nodes)).every((violation) => violation.check !== check),
-  );
-  const { counterexample } = await fc.check(property, { examples: [[program]], numRuns: 1 });
-  return counterexample?.[0] ?? program;
+  let least = program;
+  // After a success it goes on at the same position, because the candidates before it have mostly failed already.
+  for (let at = 0; ; ) {
+    const candidates = [...smaller(least)] as Program[];
+    const order = [...candidates.keys()].map((offset) => (at + offset) % candidates.length);
+    const before = least;
+    for (at of order) {
+      const candidate = candidates[at] as Program;
+      if ((await violationsOf(candidate, nodes)).every((one) => one.check !== check)) continue;
+      least = candidate;
+      break;
+    }
+    if (least === before) return least;
+  }
 }
 
-/** The program, its ledger, its violations, and the command that repeats it. */
+/** The program, its ledger, the histories of its runs, its violations, and the command that repeats it. */
 export async function report(program: Program, nodes: number): Promise<string> {
   const ledger = await runProgram(program, nodes);
+  const { violations, exemptions } = judge(ledger);
   return [
     print(program),
     ...ledger.lines,
-    ...judge(ledger).map(({ check, seen }) => `violated: ${check}: ${seen}`),
+    ...ledger.runs.flatMap(historyOf),
+    ...[...exemptions].map((exemption) => `excused: ${exemption}`),
+    ...violations.map(({ check, seen }) => `violated: ${check}: ${seen}`),
     `PROGRAM='${JSON.stringify(program)}' npm run sim:programs -- --nodes ${nodes}`,
   ].join("\n");
+}
+
+function historyOf(run: EndedRun): string[] {
+  const events = run.history.map(({ type, key, hasFailed }, index) =>
+    [String(index).padStart(6), type, key, hasFailed && "(failed)"].filter(Boolean).join(" "),
+  );
+  return [`history of ${runName(run)}, ${run.status}:`, ...events];
 }

@@ -5,23 +5,32 @@ import {
   type HistoryEvent,
   type WorkflowRun,
 } from "../../src/index.ts";
-import { replayHistory, TestCluster, TestRuntime } from "../../src/testing/index.ts";
+import {
+  replayHistory,
+  TestCluster,
+  TestRuntime,
+  type TestRuntimeOptions,
+} from "../../src/testing/index.ts";
 import { unreachable } from "../../src/util/assert.ts";
 import {
   FAILURE_HANDLER,
+  FORK_MISMATCH,
   type GraphState,
   HISTORY_EVENTS_MAX,
   Interpreter,
 } from "./interpreter.ts";
-import { type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
+import { type Attempt, type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
 import { NEIGHBOUR, Neighbours } from "./neighbours.ts";
-import { type Action, flatten, type Program } from "./program.ts";
+import { afterFailure, owedBy } from "./pending.ts";
+import { type Action, flatten, type Program, repeatsInFork } from "./program.ts";
 import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
 /** Workflow id of the root. Those of its children start with it. */
 export const ROOT_ID = "main";
 /** Longer than any program takes, in virtual time. */
 const END_TIMEOUT = "2h";
+/** Time after which a run that has not ended may turn out to be a blocked fork. */
+const BLOCKED_TIMEOUT = "5m";
 
 /** Needs the slot of the queue, for a run and for a step. */
 const probe = defineWorkflow({ name: "probe", version: 1, queue: ONE_SLOT }, async (ctx) =>
@@ -47,12 +56,13 @@ export async function runProgram(program: Program, nodes: number): Promise<Ledge
     callTimeout: "1m",
     logger: world.logger(),
     replay: program.replaysAlways && ("always" as const),
+    idleEviction: program.idleEvictionMs,
+    stepConcurrency: program.stepConcurrency,
     historyEventsMax: flatten(program).some((part) => "long" in part)
       ? HISTORY_EVENTS_MAX
       : undefined,
   } as const;
-  const runtime =
-    nodes === 1 ? await TestRuntime.open(options) : await TestCluster.open({ ...options, nodes });
+  const runtime = await open(options, nodes, program.diskMs);
   world.clock = runtime;
   try {
     await new Driver(runtime, world, { interpreter, neighbours, newCode }).run(program);
@@ -66,18 +76,35 @@ export async function runProgram(program: Program, nodes: number): Promise<Ledge
   return world.ledger;
 }
 
+async function open(
+  options: TestRuntimeOptions,
+  nodes: number,
+  diskMs: number | undefined,
+): Promise<TestRuntime | TestCluster> {
+  if (nodes === 1 && diskMs === undefined) return TestRuntime.open(options);
+  // Only a cluster has slow disks.
+  const cluster = await TestCluster.open({ ...options, nodes });
+  if (diskMs !== undefined)
+    for (const nodeId of cluster.nodeIds) await cluster.slowDisk(nodeId, diskMs);
+  return cluster;
+}
+
 async function replay(
   run: EndedRun,
   workflows: readonly AnyWorkflow[],
   ledger: Ledger,
 ): Promise<void> {
   const definition = workflows.find(({ name }) => name === run.workflowName);
-  if (definition === undefined) return;
+  if (definition === undefined || ledger.blockedForks.has(runName(run))) return;
   const problem = await replayHistory(definition, run.history).then(
     ({ mismatches }) => mismatches[0] && JSON.stringify(mismatches[0]),
     String,
   );
   if (problem !== undefined) ledger.violated("the history replays", `${runName(run)}: ${problem}`);
+}
+
+function isMismatch(error: unknown): boolean {
+  return (error as { code?: string } | null)?.code === FORK_MISMATCH;
 }
 
 interface Code {
@@ -96,6 +123,8 @@ class Driver {
   /** The nodes that have the old code. */
   readonly #old: Set<string>;
   readonly #root: WorkflowRun;
+  /** Names of the runs that are blocked forks, or wait for one. */
+  readonly #stuck = new Set<string>();
   /** The restart of a killed node of a cluster, which goes on beside the next actions. */
   #restarted: Promise<void> = Promise.resolve();
 
@@ -113,6 +142,7 @@ class Driver {
         const seen = "error" in event ? String(event.error) : JSON.stringify(event);
         // A crashed process may still reach for its disk.
         if (/after its process had crashed/.test(seen)) return;
+        if (name === "runBlocked" && "error" in event && isMismatch(event.error)) return;
         // The old code cannot follow a run into the new branch.
         if (name === "runBlocked" && world.isDeploying && this.#old.size > 0) return;
         this.#ledger.violated("the history replays", `${name}: ${seen}`);
@@ -125,7 +155,7 @@ class Driver {
     for (const action of program.actions) {
       if (action.type === "fork") await this.#end();
       await this.#wait(action);
-      await this.#act(action, program.root.type === "workflow");
+      await this.#act(action, program);
     }
     await this.#restarted;
     await this.#end();
@@ -169,7 +199,8 @@ class Driver {
     if (afterMs > 0) await this.#runtime.sleep(afterMs);
   }
 
-  async #act(action: Action, hasHandlers: boolean): Promise<unknown> {
+  async #act(action: Action, program: Program): Promise<unknown> {
+    const hasHandlers = program.root.type === "workflow";
     const root = this.#root;
     if (action.type !== "crash") this.#ledger.write(action.type);
     switch (action.type) {
@@ -200,7 +231,7 @@ class Driver {
       case "reuse":
         return this.#neighbours.act(this.#runtime, action);
       case "fork":
-        return this.#fork(action.resumesChildren === true);
+        return this.#fork(action, repeatsInFork(program));
       default:
         return unreachable(action);
     }
@@ -220,10 +251,12 @@ class Driver {
   async #crash(node: string | undefined, downtime = 0): Promise<void> {
     const runtime = this.#runtime;
     await this.#restarted;
-    if (runtime instanceof TestRuntime || node === undefined) {
+    if (runtime instanceof TestRuntime || runtime.nodeIds.length === 1 || node === undefined) {
       this.#world.crashed();
       return runtime.restart({ downtime });
     }
+    // The next leader may have the new code.
+    if (this.#world.isDeploying) await this.#letStepsFinish();
     const leader = await runtime.leader();
     const nodeId =
       node === "leader" ? leader : (runtime.nodeIds.find((id) => id !== leader) as string);
@@ -237,28 +270,46 @@ class Driver {
     const [nodeId] = this.#old;
     if (nodeId === undefined) return;
     await this.#restarted;
+    await this.#letStepsFinish();
     const options = { workflows: this.#newCode, downtime };
     this.#world.isDeploying = true;
     this.#world.crashed(nodeId === "" ? undefined : nodeId);
-    this.#ledger.deployedAt = this.#ledger.lines.length;
     this.#old.delete(nodeId);
     await (runtime instanceof TestCluster
       ? runtime.restart(nodeId, options)
       : runtime.restart(options));
   }
 
-  async #fork(resumesChildren: boolean): Promise<void> {
-    const { status } = await this.#root.describe();
-    if (status === "completed" || status === "running") return;
+  /** The guide asks for this before a node is replaced: the step right after a new marker must not be in progress. Compensations may be. */
+  async #letStepsFinish(): Promise<void> {
+    const ledger = this.#ledger;
+    const isUnrecorded = ({ site, isUndo, run }: Attempt): boolean =>
+      site.isAfterMarker === true && !isUndo && !ledger.notesOf(run).isPastMarker;
+    for (let ms = 1; ms < 60_000 && ledger.attempts.some(isUnrecorded); ms *= 2)
+      await this.#runtime.sleep(ms);
+  }
+
+  async #fork(action: Action & { readonly type: "fork" }, repeats: boolean): Promise<void> {
+    const ledger = this.#ledger;
+    const run = await this.#root.describe();
+    const [from] = owedBy(run);
+    if (run.status === "completed" && from === undefined) return;
+    if (run.status === "running" && !ledger.blockedForks.has(runName(run))) return;
     // The oracle tells by their times which fork started a child.
-    if (this.#ledger.forks.length > 0) await this.#runtime.sleep(1);
-    this.#ledger.forks.push({ atMs: this.#runtime.now(), resumesChildren });
-    await this.#root
-      .fork({ children: resumesChildren ? "resume" : "restart" })
-      .catch((error: Error) => {
-        if (error.name !== "ForkRefusedError") throw error;
-        this.#ledger.write(error.message);
-      });
+    if (ledger.forks.length > 0) await this.#runtime.sleep(1);
+    const resumesChildren = action.resumesChildren === true;
+    ledger.forks.push({ atMs: this.#runtime.now(), resumesChildren });
+    const options = {
+      from,
+      children: resumesChildren ? "resume" : "restart",
+      ...afterFailure(repeats ? "repeat" : action.saysKeep === true && "keep"),
+    } as const;
+    ledger.write(`fork of ${runName(run)} with ${JSON.stringify(options)}`);
+    await this.#root.fork(options).catch((error: Error) => {
+      if (error.name !== "ForkRefusedError") throw error;
+      ledger.refusedForks += 1;
+      ledger.write(error.message);
+    });
   }
 
   /** Waits for the end of the root. */
@@ -269,15 +320,35 @@ class Driver {
     await this.#endOf(this.#root);
   }
 
+  /** Waits until the run has ended, or is stuck because it or a run below it is a blocked fork. */
   async #endOf(run: WorkflowRun): Promise<void> {
-    const end = await run.waitForCompletion({ timeout: END_TIMEOUT }).then(
-      () => "completed",
-      (error: Error) => (error.name === "WaitTimeoutError" ? null : String(error)),
-    );
-    if (end !== null) return void this.#ledger.write(`${run.workflowId}: ${end}`);
+    for (const timeout of [BLOCKED_TIMEOUT, END_TIMEOUT] as const) {
+      const end = await run.waitForCompletion({ timeout }).then(
+        () => "completed",
+        (error: Error) => (error.name === "WaitTimeoutError" ? null : String(error)),
+      );
+      if (end !== null) return void this.#ledger.write(`${run.workflowId}: ${end}`);
+      if (await this.#hasBlockedFork(run.workflowId))
+        return void this.#stuck.add(runName(await run.describe()));
+    }
     const { pendingOperations, waitingFor } = await run.describe();
     const keys = pendingOperations.map(({ key }) => key).join(", ");
     throw new Error(`${run.workflowId} does not end; it waits for ${waitingFor} ${keys}`);
+  }
+
+  /** Notes the blocked forks with this workflow id or below it. */
+  async #hasBlockedFork(id: string): Promise<boolean> {
+    const { runs } = await this.#runtime.listRuns({ status: "running" });
+    let isFound = false;
+    for (const { workflowId, runNumber } of runs) {
+      if (!`${workflowId}/`.startsWith(`${id}/`)) continue;
+      const run = await this.#runtime.getRun(workflowId, { runNumber }).describe();
+      if (!/Fork_?Mismatch/i.test(run.blockedBy ?? "")) continue;
+      isFound = true;
+      this.#ledger.blockedForks.add(runName(run));
+      this.#ledger.write(`${runName(run)} is blocked: ${run.blockedBy}`);
+    }
+    return isFound;
   }
 
   /** Waits for the children and the attempts that have outlived the root, and puts all runs into the ledger. */
@@ -287,8 +358,10 @@ class Driver {
     for (;;) {
       // A handler starts a moment after the end of its run.
       if (hasHandlers) await runtime.sleep("1s");
-      const [open] = (await runtime.listRuns({ status: "running" })).runs;
-      if (open !== undefined) await this.#endOf(runtime.getRun(open.workflowId));
+      const running = (await runtime.listRuns({ status: "running" })).runs;
+      const next = running.find((run) => !this.#stuck.has(runName(run)));
+      if (next !== undefined)
+        await this.#endOf(runtime.getRun(next.workflowId, { runNumber: next.runNumber }));
       else if (ledger.attempts.some(({ outcome }) => outcome === "running"))
         await runtime.sleep("1m");
       else break;
@@ -307,10 +380,11 @@ class Driver {
   }
 
   #checkReports({ onFailure }: Program): void {
-    const { runs, reported } = this.#ledger;
+    const { runs, reported, blockedForks } = this.#ledger;
     const due = runs
       .filter(({ workflowName }) => onFailure && /^(workflow|child|graph)\d/.test(workflowName))
       .filter(({ status }) => ["failed", "timedOut", "terminated"].includes(status))
+      .filter((run) => !blockedForks.has(runName(run)))
       .map((run) => `${runName(run)} ${run.status}`);
     const [expected, seen] = [due, [...reported.values()]].map((ends) => ends.toSorted().join());
     if (seen !== expected)

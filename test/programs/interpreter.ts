@@ -9,6 +9,7 @@ import {
   type RunFailure,
   type Saga,
   SagaFailedError,
+  type ScopeOptions,
   type StepContext,
   type WorkflowContext,
   type WorkflowDefinition,
@@ -16,6 +17,7 @@ import {
 import { unreachable } from "../../src/util/assert.ts";
 import { Account, OPENING_BALANCE, WITHDRAWAL } from "./account.ts";
 import {
+  type Call,
   type ChildNotes,
   emptyNotes,
   type RunNotes,
@@ -23,6 +25,7 @@ import {
   runName,
   type Site,
 } from "./ledger.ts";
+import { afterFailure, isPatched, PENDING } from "./pending.ts";
 import {
   type Block,
   type BlockOf,
@@ -32,9 +35,10 @@ import {
   namesOf,
   type Part,
   type Program,
+  repeatsInFork,
   type Workflow,
 } from "./program.ts";
-import { ONE_SLOT, type Receipt, stepOptionsOf, type World } from "./world.ts";
+import { durationOf, ONE_SLOT, type Receipt, stepOptionsOf, type World } from "./world.ts";
 
 /** The history limit of a program with a long graph. A graph continues as new at half of it. */
 export const HISTORY_EVENTS_MAX = 300;
@@ -44,6 +48,9 @@ export const FAILURE_HANDLER = "failure handler";
 
 /** The signals that a poll waits for. */
 export const VOTES: readonly string[] = ["yes", "no"];
+
+/** The code of the error that blocks a fork. */
+export const FORK_MISMATCH = "ERR_FORK_MISMATCH";
 
 /** Receipts by node name, and under `order` the names of the nodes that have run. */
 export type GraphState = Readonly<Record<string, unknown>>;
@@ -66,6 +73,27 @@ interface Combinator {
 interface Frame {
   readonly ctx: WorkflowContext;
   readonly path: string;
+  /** The names of the scopes around it, as the start of a `Call`'s name. */
+  readonly scopes: string;
+  readonly branches: Call["branches"];
+  readonly item: number | undefined;
+  /** The errors that the function or handler throws at its end. */
+  readonly errors: unknown[];
+  /** Shared by the whole execution. */
+  readonly seen: {
+    hasError: boolean;
+    hasMarker: boolean;
+    lastEnded: string;
+    readonly pending: Set<string>;
+  };
+  /** For each `try` around it, the idempotency keys of the results that its body has received. */
+  readonly tried: readonly string[][];
+  /** Null outside `catch` and `finally`. `repeatedBy` says who is told that forks repeat it. */
+  readonly handling: {
+    readonly hasError: boolean;
+    readonly tried: readonly string[];
+    readonly repeatedBy: "step" | "scope" | "fork" | null;
+  } | null;
   readonly sagas: readonly string[];
   /** The innermost shielded scope around it. */
   readonly shield: { isOpen: boolean } | null;
@@ -80,17 +108,33 @@ interface Frame {
   readonly inbox: { isListening: boolean; readonly handled: Set<number> } | null;
 }
 
+function itemsOf({ items = 2 }: { readonly items?: number }): number[] {
+  return Array.from({ length: items }, (_, item) => item);
+}
+
+/** The frame for one item of the block at `path`. */
+function itemOf(frame: Frame, path: string, item: number): Frame {
+  return { ...frame, path: `${path}.${item}`, item };
+}
+
+/** The frame for one of the parallel branches of the block at `path`. */
+function branchOf(frame: Frame, path: string, at: number): Frame {
+  return { ...frame, branches: { ...frame.branches, [path]: at } };
+}
+
 export class Interpreter {
   readonly #world: World;
   readonly #nameOf: (part: Part) => string;
   readonly #definitions = new Map<Part, AnyWorkflow>();
 
   readonly #isNewCode: boolean;
+  readonly #repeatsInFork: boolean;
   readonly #onFailure: FailureWorkflow | undefined;
 
   constructor(program: Program, world: World, code: "old" | "new") {
     this.#world = world;
     this.#isNewCode = code === "new";
+    this.#repeatsInFork = repeatsInFork(program);
     this.#nameOf = namesOf(program);
     this.#onFailure = program.onFailure && this.#defineFailureHandler();
     for (const part of flatten(program) as (Block | Workflow)[]) {
@@ -147,7 +191,7 @@ export class Interpreter {
         const inner = this.#received({ ...frame, ctx: scoped }, id);
         try {
           await account.add(1, false);
-          await this.#sequence(root.onDeposit, inner);
+          await this.#function(root.onDeposit, inner);
         } catch (error) {
           frame.notes.hasFailedHandler = true;
           throw error;
@@ -162,12 +206,12 @@ export class Interpreter {
         handle: alone(async (scoped, id) => {
           const inner = this.#received({ ...frame, ctx: scoped }, id);
           if (!exclusive) await account.add(-WITHDRAWAL, false);
-          await this.#sequence(root.onWithdraw, { ...inner, catches: true });
+          await this.#function(root.onWithdraw, { ...inner, catches: true });
           if (exclusive) await account.add(-WITHDRAWAL, false);
         }),
       });
       const { round } = carried;
-      await this.#sequence(
+      await this.#function(
         root.body,
         round === 1 ? frame : { ...frame, path: `${frame.path}/again` },
       );
@@ -206,7 +250,8 @@ export class Interpreter {
       { name: this.#nameOf(child), version: 1, onFailure: this.#onFailure },
       async (ctx, carried: Carried) => {
         const account = hasVariable ? await Account.open(ctx, carried, this.#world.ledger) : null;
-        await this.#sequence(child.body, { ...this.#frameOf(ctx), account });
+        await this.#function(child.body, { ...this.#frameOf(ctx), account });
+        return ctx.workflowId;
       },
     );
   }
@@ -216,6 +261,13 @@ export class Interpreter {
     return {
       ctx,
       path: ctx.workflowId,
+      scopes: "",
+      branches: {},
+      item: undefined,
+      errors: [],
+      seen: { hasError: false, hasMarker: false, lastEnded: "", pending: new Set() },
+      tried: [],
+      handling: null,
       sagas: [],
       shield: null,
       catches: false,
@@ -237,7 +289,7 @@ export class Interpreter {
     }
     frame.inbox?.handled.add(id);
     frame.notes.handled.add(id);
-    return { ...frame, path: `${frame.ctx.workflowId}/message${id}` };
+    return { ...frame, path: `${frame.ctx.workflowId}/message${id}`, scopes: `message${id}/` };
   }
 
   /** Registers the handler for notes, unless there is one. Returns whether it has. */
@@ -265,6 +317,13 @@ export class Interpreter {
 
   // ---- blocks
 
+  /** Runs the body of a function or a handler, and throws the errors that it has collected. */
+  async #function(body: readonly Block[] | undefined, frame: Frame): Promise<void> {
+    const errors: unknown[] = [];
+    await this.#sequence(body, { ...frame, errors });
+    if (errors.length > 0) throw new AggregateError(errors, "some items have failed");
+  }
+
   async #sequence(body: readonly Block[] | undefined, frame: Frame): Promise<void> {
     for (const block of body ?? []) {
       try {
@@ -286,44 +345,50 @@ export class Interpreter {
   }
 
   async #run(block: Block, frame: Frame): Promise<unknown> {
-    const name = this.#nameOf(block);
+    const path = this.#pathOf(block, frame);
     switch (block.type) {
       case "step":
         return this.#step(block, frame);
       case "sleep":
-        return frame.ctx.sleep(block.ms ?? 1);
+        return this.#call(frame, path, "sleep", () =>
+          frame.ctx.sleep(Math.max(durationOf(block, frame.item), 1)),
+        );
       case "throw":
-        throw new Error(`${name} has thrown`);
+        frame.seen.hasError = true;
+        throw new Error(`${this.#nameOf(block)} has thrown`);
       case "assign":
         return frame.account?.add(1, frame.shield?.isOpen === true);
       case "sequence":
         return this.#sequence(block.body, frame);
       case "all":
       case "race":
-        return block.body.length === 0 ? undefined : this.#combine(block.type, block.body, frame);
+        return this.#combine(block.type, frame, block.body, (one, inner, at) =>
+          this.#run(one, branchOf(inner, path, at)),
+        );
       case "allSettled":
-        return Promise.allSettled(
-          block.body.map((one) => this.#run(one, { ...frame, catches: true })),
+        return this.#allSettled(block, frame);
+      case "loop":
+        for (const item of itemsOf(block))
+          await this.#sequence(block.body, itemOf(frame, path, item));
+        return undefined;
+      case "each":
+        return this.#combine("all", frame, itemsOf(block), (item, inner) =>
+          this.#sequence(block.body, itemOf(branchOf(inner, path, item), path, item)),
         );
       case "map":
-        return frame.ctx.map(
-          name,
-          Array.from({ length: block.items ?? 1 }, (_, index) => `${frame.path}/${name}.${index}`),
-          (ctx, path) => this.#sequence(block.body, { ...frame, ctx, path }),
-          { concurrency: block.concurrency },
-        );
+        return this.#map(block, frame);
       case "scope":
-        return this.#scope(name, block, frame);
+        return this.#scope(block, frame);
       case "try":
         return this.#try(block, frame);
       case "listen":
         return this.#listenIn(block, frame);
       case "patch":
-        return this.#patch(name, block, frame);
+        return this.#patch(block, frame);
       case "poll":
-        return this.#poll(name, block.body, frame);
+        return this.#poll(block, frame);
       case "saga":
-        return this.#saga(name, block.body, frame);
+        return this.#saga(block, frame);
       case "child":
       case "graph":
         return this.#child(block, frame);
@@ -332,10 +397,61 @@ export class Interpreter {
     }
   }
 
-  #combine(type: "all" | "race", body: readonly Block[], frame: Frame): Promise<unknown> {
+  #pathOf(block: Block, frame: Frame): string {
+    return `${frame.path}/${this.#nameOf(block)}`;
+  }
+
+  /** Makes a call to the context, and notes it with its outcome. */
+  async #call<T>(frame: Frame, path: string, name: string, make: () => Promise<T>): Promise<T> {
+    const { notes, scopes, branches, seen } = frame;
+    const call: Call = {
+      path,
+      name: scopes + name,
+      branches,
+      after: seen.lastEnded,
+      beside: [...seen.pending],
+      outcome: "pending",
+    };
+    seen.pending.add(path);
+    if (!notes.calls.has(path)) notes.calls.set(path, call);
+    const noted = notes.calls.get(path) as Call;
+    try {
+      const result = await make();
+      noted.outcome = "resolved";
+      return result;
+    } catch (error) {
+      noted.outcome = "rejected";
+      seen.hasError = true;
+      if ((error as { code?: string }).code === FORK_MISMATCH)
+        this.#world.ledger.violated("a blocked fork does nothing more", `${path} has thrown`);
+      throw error;
+    } finally {
+      seen.pending.delete(path);
+      seen.lastEnded = path;
+    }
+  }
+
+  /** Makes a call that opens a scope. `make` gets the name for the engine, and the frame for the blocks in it. */
+  #callScope<T>(
+    block: Block,
+    frame: Frame,
+    make: (name: string, inner: Frame) => Promise<T>,
+  ): Promise<T> {
+    const name = block.name ?? this.#nameOf(block);
+    const inner = { ...frame, scopes: `${frame.scopes}${name}/` };
+    return this.#call(frame, this.#pathOf(block, frame), name, () => make(name, inner));
+  }
+
+  #combine<T>(
+    type: "all" | "race",
+    frame: Frame,
+    items: readonly T[],
+    run: (item: T, inner: Frame, at: number) => Promise<unknown>,
+  ): Promise<unknown> | undefined {
+    if (items.length === 0) return undefined;
     const own = { type, isSettled: false };
     const inner = { ...frame, combinators: [...frame.combinators, own] };
-    const branches = body.map((one) => this.#run(one, inner));
+    const branches = items.map((item, at) => run(item, inner, at));
     const combined = type === "all" ? Promise.all(branches) : Promise.race(branches);
     const settled = (): void => {
       own.isSettled = true;
@@ -344,39 +460,77 @@ export class Interpreter {
     return combined;
   }
 
-  async #patch(name: string, { body, old }: BlockOf<"patch">, frame: Frame): Promise<void> {
-    const undecided = frame.combinators.filter(({ isSettled }) => !isSettled);
-    const isNew = this.#isNewCode && (await frame.ctx.patched(name));
-    if (!isNew && undecided.some(({ isSettled }) => isSettled))
-      this.#world.ledger.hasOvertakenMarker = true;
-    if (isNew) {
-      // Nothing that the old code did after this point is in the history.
-      frame.notes.past.clear();
-      frame.notes.isPatched = true;
-    }
-    const path = `${frame.path}/${name}.${isNew ? "new" : "old"}`;
-    await this.#sequence(isNew ? body : old, { ...frame, path });
+  async #allSettled(block: BlockOf<"allSettled">, frame: Frame): Promise<void> {
+    const path = this.#pathOf(block, frame);
+    const ends = await Promise.allSettled(
+      block.body.map((one, at) => this.#run(one, branchOf({ ...frame, catches: true }, path, at))),
+    );
+    for (const end of ends)
+      if (block.collects && end.status === "rejected") frame.errors.push(end.reason);
   }
 
-  async #poll(name: string, body: readonly Block[], frame: Frame): Promise<void> {
+  #map(block: BlockOf<"map">, frame: Frame): Promise<unknown> {
+    const path = this.#pathOf(block, frame);
+    return this.#callScope(block, frame, (name, inner) =>
+      frame.ctx.map(
+        name,
+        itemsOf({ items: block.items ?? 1 }),
+        (ctx, item) => {
+          const own = itemOf(branchOf(inner, path, item), path, item);
+          return this.#sequence(block.body, { ...own, ctx, scopes: `${inner.scopes}${item}/` });
+        },
+        { concurrency: block.concurrency },
+      ),
+    );
+  }
+
+  async #patch(block: BlockOf<"patch">, frame: Frame): Promise<void> {
+    const { ctx, item = 0 } = frame;
+    if ((block.onlyItem ?? item) !== item) return;
+    const name = this.#nameOf(block);
+    const undecided = frame.combinators.filter(({ isSettled }) => !isSettled);
+    frame.seen.hasMarker ||= !this.#isNewCode;
+    const awaits = block.awaits || !PENDING.isPatched;
+    const isNew = this.#isNewCode && (awaits ? await ctx.patched(name) : isPatched(ctx, name));
+    if (block.awaits && !isNew && undecided.some(({ isSettled }) => isSettled))
+      this.#world.ledger.hasOvertakenMarker = true;
+    // Nothing that the old code did after this point is in the history.
+    if (isNew) frame.notes.past.clear();
+    const path = `${frame.path}/${name}.${isNew ? "new" : "old"}`;
+    await this.#sequence(isNew ? block.body : block.old, { ...frame, path });
+  }
+
+  async #poll(block: BlockOf<"poll">, frame: Frame): Promise<void> {
     const { ctx, inbox } = frame;
     const waits = inbox === null ? [] : VOTES.map((vote) => ctx.waitForSignal(vote));
-    // The engine sees the end of this race itself.
+    // The engine sees the end of this race itself, if it gets the promise of the scope.
     const combinators = [...frame.combinators, { type: "race", isSettled: false }];
-    const rival = ctx.scope(name, (inner) =>
-      this.#sequence(body, { ...frame, ctx: inner, combinators }),
-    );
-    const id = await Promise.race([...waits, rival]);
+    const id = await this.#callScope(block, frame, (name, inner) => {
+      const rival = ctx.scope(name, (scoped) =>
+        this.#sequence(block.body, { ...inner, ctx: scoped, combinators }),
+      );
+      return Promise.race([...waits, rival]);
+    });
     if (id !== undefined) this.#received(frame, id as number);
   }
 
-  async #step(block: BlockOf<"step">, { ctx, path, sagas, notes, account }: Frame): Promise<void> {
+  async #step(block: BlockOf<"step">, frame: Frame): Promise<void> {
+    const { ctx, sagas, notes, account, item, handling } = frame;
     const world = this.#world;
-    const name = this.#nameOf(block);
-    const site: Site = { path: `${path}/${name}`, work: block, sagas };
+    const name = block.helper ? "setStatus" : (block.name ?? this.#nameOf(block));
+    const repeatedBy = this.#repeatsInFork
+      ? handling?.repeatedBy
+      : block.helper
+        ? "step"
+        : handling?.repeatedBy;
+    const path = this.#pathOf(block, frame);
+    const mayRepeat = Boolean(repeatedBy) && frame.seen.hasError;
+    const handlesError = handling?.hasError === true;
+    const isAfterMarker = frame.seen.hasMarker;
+    const site: Site = { path, work: block, sagas, item, mayRepeat, handlesError, isAfterMarker };
     const undo = sagas.length === 0 ? undefined : block.undo;
     const saga = ctx as WorkflowContext & Saga;
-    const options = stepOptionsOf(block);
+    const options = { ...stepOptionsOf(block), ...afterFailure(repeatedBy === "step" && "repeat") };
     if (undo === "addCompensation") {
       const { atMostOnce: _atMostOnce, ...repeatable } = block;
       saga.addCompensation(
@@ -391,55 +545,122 @@ export class Interpreter {
       account?.read("a step");
       return world.perform(site, step);
     };
-    const receipt = await saga.step(
-      name,
-      perform,
-      undo === "compensate" ? { ...options, compensate } : options,
-    );
-    notes.receipts.set(site.path, world.keyIn(receipt));
+    try {
+      const receipt = await this.#call(frame, path, `step:${name}`, () =>
+        saga.step(name, perform, undo === "compensate" ? { ...options, compensate } : options),
+      );
+      const key = world.keyIn(receipt);
+      notes.receipts.set(path, key);
+      world.arrived(ctx, path, world.makerOf(key));
+      for (const keys of frame.tried) keys.push(key);
+      if (handling?.repeatedBy) this.#checkCleanUp(key, handling.tried);
+    } catch (error) {
+      const [, maker] = /^Step .*: (\S+) has failed$/.exec((error as Error).message) ?? [];
+      if (maker !== undefined) world.arrived(ctx, path, maker);
+      throw error;
+    } finally {
+      notes.isPastMarker ||=
+        isAfterMarker && world.ledger.attempts.some((one) => one.site.path === path);
+    }
   }
 
-  async #scope(name: string, block: Omit<BlockOf<"scope">, "type">, frame: Frame): Promise<void> {
+  /** Error handling that forks repeat must not keep its result from before the success of a step that had failed in its `try`. */
+  #checkCleanUp(key: string, tried: readonly string[]): void {
+    const { ledger } = this.#world;
+    const cleanUp = ledger.effects.get(key);
+    if (!cleanUp?.by.site.handlesError || ledger.mixUps.length > 0) return;
+    for (const { by } of tried.flatMap((one) => ledger.effects.get(one) ?? [])) {
+      const hadFailed = ledger.notesOf(cleanUp.by.run).calls.get(by.site.path)?.outcome;
+      if (hadFailed === "rejected" && by.startedAt > cleanUp.at)
+        ledger.violated(
+          "a fork repeats error handling",
+          `${cleanUp.by.site.path} did not follow ${by.site.path}`,
+        );
+    }
+  }
+
+  #scope(block: BlockOf<"scope">, frame: Frame): Promise<void> {
+    const options = { timeout: block.timeoutMs, shield: block.shield };
+    return this.#callScope(block, frame, (name, inner) =>
+      this.#open(name, block.body, inner, options),
+    );
+  }
+
+  #open(name: string, body: readonly Block[], frame: Frame, options: ScopeOptions): Promise<void> {
     const own = { isOpen: true };
-    const shield = block.shield ? own : frame.shield;
+    const shield = options.shield ? own : frame.shield;
     const run = (ctx: WorkflowContext): Promise<void> =>
-      this.#sequence(block.body, { ...frame, ctx, shield }).finally(() => {
+      this.#sequence(body, { ...frame, ctx, shield }).finally(() => {
         own.isOpen = false;
       });
-    await frame.ctx.scope(name, run, { timeout: block.timeoutMs, shield: block.shield });
+    return frame.ctx.scope(name, run, options);
   }
 
   async #try(block: BlockOf<"try">, frame: Frame): Promise<void> {
+    const tried: string[] = [];
+    let hasError = false;
     try {
-      await this.#sequence(block.body, { ...frame, catches: true });
+      await this.#sequence(block.body, { ...frame, catches: true, tried: [...frame.tried, tried] });
     } catch (error) {
-      const { cleanUp: body = [] } = block;
-      if (body.length > 0) await this.#scope(this.#nameOf(block), { shield: true, body }, frame);
-      if (block.rethrows) throw error;
+      hasError = true;
+      frame.seen.hasError = true;
+      if (block.catch?.length) await this.#handle(block, "catch", frame, { hasError, tried });
+      if (block.throws === "same") throw error;
+      // oxlint-disable-next-line preserve-caught-error -- without a cause, nothing leads from the run's error to the failed step
+      if (block.throws === "new") throw new Error(`${this.#nameOf(block)} has given up`);
+      if (block.throws === "later") frame.errors.push(error);
+    } finally {
+      if (block.finally?.length) await this.#handle(block, "finally", frame, { hasError, tried });
     }
+  }
+
+  /** Runs a `catch` or `finally` block. Its author says "repeat" if it could be taken for another call, and sometimes if not. */
+  #handle(
+    block: BlockOf<"try">,
+    clause: "catch" | "finally",
+    frame: Frame,
+    after: { readonly hasError: boolean; readonly tried: readonly string[] },
+  ): Promise<void> {
+    const body = block[clause] ?? [];
+    const isShared = [block, ...body.flatMap(flatten)].some(
+      (one) => "name" in one || "helper" in one,
+    );
+    const own = block.unshielded ? "step" : "scope";
+    const repeatedBy = this.#repeatsInFork ? "fork" : block.repeats || isShared ? own : null;
+    const inner: Frame = { ...frame, handling: { ...after, repeatedBy } };
+    if (block.unshielded) return this.#sequence(body, inner);
+    const name = block.name ?? `${this.#nameOf(block)} ${clause}`;
+    const options = { shield: true, ...afterFailure(repeatedBy === "scope" && "repeat") };
+    return this.#call(frame, `${this.#pathOf(block, frame)}.${clause}`, name, () =>
+      this.#open(name, body, { ...inner, scopes: `${frame.scopes}${name}/` }, options),
+    );
   }
 
   async #listenIn(block: BlockOf<"listen">, frame: Frame): Promise<void> {
     let isMine = false;
-    const run = (ctx: WorkflowContext): Promise<void> => {
-      isMine = this.#listen({ ...frame, ctx });
-      return this.#sequence(block.body, { ...frame, ctx });
-    };
     try {
-      await frame.ctx.scope(this.#nameOf(block), run, { timeout: block.timeoutMs });
+      await this.#callScope(block, frame, (name, inner) => {
+        const run = (ctx: WorkflowContext): Promise<void> => {
+          isMine = this.#listen({ ...inner, ctx });
+          return this.#sequence(block.body, { ...inner, ctx });
+        };
+        return frame.ctx.scope(name, run, { timeout: block.timeoutMs });
+      });
     } finally {
       if (isMine && frame.inbox !== null) frame.inbox.isListening = false;
     }
   }
 
-  async #saga(name: string, body: readonly Block[], frame: Frame): Promise<void> {
-    const path = `${frame.path}/${name}`;
+  async #saga(block: Block & { readonly body: readonly Block[] }, frame: Frame): Promise<void> {
+    const path = this.#pathOf(block, frame);
     const { sagas } = frame.notes;
     try {
-      await frame.ctx.saga(name, (ctx) => {
-        if (!sagas.has(path)) sagas.set(path, "open");
-        return this.#sequence(body, { ...frame, ctx, sagas: [...frame.sagas, path] });
-      });
+      await this.#callScope(block, frame, (name, inner) =>
+        frame.ctx.saga(name, (ctx) => {
+          if (!sagas.has(path)) sagas.set(path, "open");
+          return this.#sequence(block.body, { ...inner, ctx, sagas: [...frame.sagas, path] });
+        }),
+      );
       sagas.set(path, "completed");
     } catch (error) {
       const isUndoFailed = error instanceof SagaFailedError;
@@ -452,10 +673,8 @@ export class Interpreter {
     }
   }
 
-  async #child(
-    block: BlockOf<"child" | "graph">,
-    { ctx, path, sagas, notes }: Frame,
-  ): Promise<void> {
+  async #child(block: BlockOf<"child" | "graph">, frame: Frame): Promise<void> {
+    const { ctx, path, sagas, notes } = frame;
     const workflowId = `${path}/${this.#nameOf(block)}`;
     const { cancellation, parentClosePolicy } = block;
     const child: ChildNotes = notes.children.get(workflowId) ?? {
@@ -468,7 +687,10 @@ export class Interpreter {
       child.isCancelled = true;
     });
     const [definition, input] = this.startOf(block);
-    await ctx.runChild(definition, input, { workflowId, cancellation, parentClosePolicy });
+    const result = await this.#call(frame, workflowId, `child:${definition.name}`, () =>
+      ctx.runChild(definition, input, { workflowId, cancellation, parentClosePolicy }),
+    );
+    if (block.type === "child") this.#world.arrived(ctx, workflowId, String(result));
   }
 
   // ---- graphs
@@ -524,7 +746,7 @@ export class Interpreter {
     });
     if (node.type === "flow") {
       const flow = async (ctx: WorkflowContext) => {
-        await this.#sequence(node.body, this.#frameOf(ctx));
+        await this.#function(node.body, { ...this.#frameOf(ctx), scopes: `${name}/` });
         return resultOf(null);
       };
       return { flow };

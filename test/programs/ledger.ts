@@ -21,6 +21,36 @@ export interface Site {
   readonly work: Work;
   /** Paths of the sagas around it in its own run, outermost first. A graph is the saga of its nodes, and its path is its workflow id. */
   readonly sagas: readonly string[];
+  /** Index of the item of the innermost `loop`, `each` or `map` around it. */
+  readonly item?: number | undefined;
+  /** It was called after an error, and its author or the operator lets forks repeat it. */
+  readonly mayRepeat?: boolean;
+  /** It is in a `catch` or `finally` block that an error has entered. */
+  readonly handlesError?: boolean;
+  /** The old code has called it after the place of the marker. */
+  readonly isAfterMarker?: boolean;
+}
+
+/** One call of a function to its context. */
+export interface Call {
+  /** What the author means, as in `Site`. */
+  readonly path: string;
+  /** What the engine is told: the names of its scopes and its own, without counts. */
+  readonly name: string;
+  /** The parallel branches that it is in: the index of each, by the path of the block that forks them. */
+  readonly branches: Readonly<Record<string, number>>;
+  /** The path of the call that had ended last when it was made, and the paths of those that had not ended. */
+  readonly after: string;
+  readonly beside: readonly string[];
+  outcome: "pending" | "resolved" | "rejected";
+}
+
+/** A result or an error that has reached another call than the one that made it. */
+export interface MixUp {
+  /** Null in a replay of a stored history. */
+  readonly run: RunRef | null;
+  readonly receiver: string;
+  readonly maker: string;
 }
 
 /** One call of a step's function or of its compensation. Times are positions in the ledger. */
@@ -52,6 +82,10 @@ export interface Effect {
 export interface RunNotes {
   /** Results of steps by path: the idempotency key of the effect that the function relies on. */
   readonly receipts: Map<string, string>;
+  /** By path, in the order in which they were made. */
+  readonly calls: Map<string, Call>;
+  /** The paths of the calls whose results or errors have arrived, by the paths of their receivers. */
+  readonly makers: Map<string, string>;
   readonly sagas: Map<string, "open" | "completed" | "failed" | "undoFailed">;
   /** Children by workflow id. */
   readonly children: Map<string, ChildNotes>;
@@ -59,7 +93,8 @@ export interface RunNotes {
   readonly handled: Set<number>;
   /** The time and the balance after each block that the old code has finished, by path. */
   readonly past: Map<string, string>;
-  isPatched: boolean;
+  /** The history has the outcome of a step that the old code called after the place of the marker. */
+  isPastMarker: boolean;
   hasTakenVotes: boolean;
   hasFailedHandler: boolean;
   hasUncaughtUndoFailure: boolean;
@@ -98,11 +133,13 @@ export class Ledger {
   hasOvertakenMarker = false;
   /** Positions at which nodes were killed. */
   readonly crashes: number[] = [];
-  /** Virtual times of the forks that resumed children. */
+  /** The forks that were asked for, with their virtual times. */
   readonly forks: { readonly atMs: number; readonly resumesChildren: boolean }[] = [];
+  refusedForks = 0;
+  /** Names of the forks that were blocked because a kept result was not their call's. */
+  readonly blockedForks = new Set<string>();
+  readonly mixUps: MixUp[] = [];
   readonly runs: EndedRun[] = [];
-  /** Position at which the last node with the old code was killed. */
-  deployedAt = 0;
   /** Violations that were plain where they happened. */
   readonly violations: Violation[] = [];
   /** Everything in order, for a reader. */
@@ -133,11 +170,13 @@ export class Ledger {
 export function emptyNotes(): RunNotes {
   return {
     receipts: new Map(),
+    calls: new Map(),
+    makers: new Map(),
     sagas: new Map(),
     children: new Map(),
     handled: new Set(),
     past: new Map(),
-    isPatched: false,
+    isPastMarker: false,
     hasTakenVotes: false,
     hasFailedHandler: false,
     hasUncaughtUndoFailure: false,

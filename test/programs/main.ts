@@ -1,8 +1,11 @@
 /** `npm run sim:programs`: runs the programs of a range of seeds, or the one in `PROGRAM`. Exit code 1 after a violation. */
 import { parseArgs } from "node:util";
 import { report, shrink, violationsOf } from "./check.ts";
+import { runProgram } from "./driver.ts";
 import { programOf } from "./grammar.ts";
+import { judge } from "./oracle.ts";
 import type { Program } from "./program.ts";
+import { Tally } from "./tally.ts";
 
 const { values } = parseArgs({
   options: {
@@ -15,6 +18,8 @@ const { values } = parseArgs({
     survey: { type: "boolean", default: false },
     // Does not shrink the first violation.
     brief: { type: "boolean", default: false },
+    // Prints the program of `--seed` with its ledger, as it is.
+    print: { type: "boolean", default: false },
     // Only checks whose names contain this.
     only: { type: "string", default: "" },
   },
@@ -27,10 +32,14 @@ async function runSeeds(): Promise<boolean> {
     values.seed === undefined ? Number(values.seeds ?? (values.seconds ? Infinity : 1000)) : 1;
   const endMs = performance.now() + Number(values.seconds ?? Infinity) * 1000;
   const failed = new Map<string, number[]>();
+  const tally = new Tally();
   let seed = from;
   for (; seed < from + count && performance.now() < endMs; seed += 1) {
     const program = programOf(seed);
-    for (const { check, seen } of await violationsOf(program, nodes)) {
+    const ledger = await runProgram(program, nodes);
+    const verdict = judge(ledger);
+    tally.add(seed, ledger, verdict);
+    for (const { check, seen } of verdict.violations) {
       if (!check.includes(values.only)) continue;
       failed.set(check, [...(failed.get(check) ?? []), seed]);
       if (values.survey) continue;
@@ -39,6 +48,7 @@ async function runSeeds(): Promise<boolean> {
       return false;
     }
   }
+  console.log(tally.toString());
   for (const [check, seeds] of failed)
     console.log(`${seeds.length} × ${check}: seeds ${seeds.slice(0, 12).join(" ")}`);
   const violating = new Set([...failed.values()].flat()).size;
@@ -54,5 +64,7 @@ async function runOne(program: Program): Promise<boolean> {
 }
 
 const text = process.env["PROGRAM"];
-const isRight = await (text === undefined ? runSeeds() : runOne(JSON.parse(text) as Program));
+const given = text === undefined ? undefined : (JSON.parse(text) as Program);
+const one = values.print ? programOf(Number(values.seed ?? values.from)) : given;
+const isRight = await (one === undefined ? runSeeds() : runOne(one));
 process.exitCode = isRight ? 0 : 1;

@@ -69,7 +69,7 @@ export class Neighbours {
     if (this.#started.has(action.type)) return;
     this.#started.add(action.type);
     if (action.type === "schedule") {
-      const options = { scheduleId: NEIGHBOUR, every: "1s", overlap: action.overlap };
+      const options = { scheduleId: NEIGHBOUR, every: "1s", overlap: action.overlap } as const;
       this.#schedule = await runtime.schedule("tick", options);
     } else await runtime.startWorkflow(booking, undefined, { workflowId: `${NEIGHBOUR}/booking` });
   }

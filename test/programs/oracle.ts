@@ -3,6 +3,7 @@
  * runs ended.
  *
  * Every exemption is a function below whose comment names its reason. An exemption that the product can claim needs a cause in the ledger.
+ * A check asks for an exemption last, through `excuses`, so that it is counted only where the check would have failed.
  */
 import { ROOT_ID } from "./driver.ts";
 import { VOTES } from "./interpreter.ts";
@@ -15,25 +16,58 @@ import {
   runName,
   type Violation,
 } from "./ledger.ts";
-import { attemptsMaxOf } from "./world.ts";
+import { isInvisible } from "./mix-ups.ts";
+import { owedBy, PENDING } from "./pending.ts";
+import { attemptsMaxOf, durationOf } from "./world.ts";
 
 /** Time for which a saga waits for an attempt without a timeout. */
 const SAGA_WAIT_MS = 30_000;
 
+export const EXEMPTIONS = [
+  "clean-up was cut short",
+  "the outcome of a step is unknown",
+  "a result arrived after its run was cut",
+  "a compensation failed",
+  "an added compensation may have undone a step of unknown outcome",
+  "a child started over",
+  "the user chose to repeat",
+  "no history tells two calls apart",
+  "an awaited marker let a sibling get ahead",
+] as const;
+
+export type Exemption = (typeof EXEMPTIONS)[number];
+
+export interface Verdict {
+  /** At most one per check. */
+  readonly violations: Violation[];
+  /** The exemptions without which there would be more violations. */
+  readonly exemptions: ReadonlySet<Exemption>;
+}
+
 type Check = (facts: Facts) => Iterable<string>;
 
-const CHECKS: Readonly<Record<string, Check>> = {
+/** The checks that a result in the wrong place upsets. */
+const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
+  *"a result reaches the call that made it"({ ledger }) {
+    for (const { run, receiver, maker } of ledger.mixUps)
+      yield `${receiver} got that of ${maker} in ${run === null ? "a replay" : runName(run)}`;
+  },
+
   *"an effect is undone unless its saga completed"(facts) {
     for (const effect of facts.effects) {
       const { site } = effect.by;
       if (site.work.undo === undefined || site.sagas.length === 0 || effect.undoneBy.length > 0)
         continue;
       const run = facts.lastToEnter(effect);
-      if (facts.hasCompleted(run, site.sagas) || facts.isCut(run)) continue;
+      if (facts.hasCompleted(run, site.sagas)) continue;
       if (
-        facts.isInDoubt(effect) ||
-        facts.wasAbandoned(effect) ||
-        facts.hasFailedUndo(run, site.path)
+        facts.excuses("clean-up was cut short", facts.isCut(run)) ||
+        facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect)) ||
+        facts.excuses("a result arrived after its run was cut", facts.wasAbandoned(effect)) ||
+        facts.excuses(
+          "a compensation failed",
+          facts.hasFailedUndo(run, site.path) || facts.owesUndo(run, site.path),
+        )
       )
         continue;
       yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
@@ -78,7 +112,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
           site.sagas.includes(one.site.sagas.at(-1) as string),
       );
       // A fork may receive the result later, under the same key.
-      if (undo === undefined || facts.isInDoubt(effect, facts.run(run))) continue;
+      if (undo === undefined) continue;
+      if (
+        facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect, facts.run(run)))
+      )
+        continue;
       yield `${site.path} took effect after the undo of ${undo.site.path} had started`;
     }
   },
@@ -98,12 +136,10 @@ const CHECKS: Readonly<Record<string, Check>> = {
         facts.run(early.run) !== facts.run(late.run)
       )
         continue;
-      if (
-        first.by.startedAtMs + (first.by.site.work.ms ?? 0) + 50 <
-        second.by.startedAtMs + (second.by.site.work.ms ?? 0)
-      ) {
+      const endOf = ({ by }: Effect): number =>
+        by.startedAtMs + durationOf(by.site.work, by.site.item);
+      if (endOf(first) + 50 < endOf(second))
         yield `${early.site.path} was undone before ${late.site.path}`;
-      }
     }
   },
 
@@ -111,6 +147,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     for (const { site, run: ref, operation } of facts.undos) {
       const run = facts.run(ref);
       if (!facts.hasFailedUndo(run, site.path) || facts.isCut(run)) continue;
+      if (PENDING.owedCompensations && !facts.owesUndo(run, site.path))
+        yield `${runName(run)} does not owe ${operation}`;
       const isLogged = facts.ledger.failedUndos.some(
         (line) => line.operation === operation && runName(line) === runName(ref),
       );
@@ -133,10 +171,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
       const [early, late] =
         first.by.startedAt < second.by.startedAt ? [first, second] : [second, first];
       if (
-        facts.isInDoubt(early) ||
-        facts.hasLostItsKey(early) ||
-        facts.isTakenAsUndone(early) ||
-        facts.startsOver(early.by, late.by)
+        facts.isRepeatedOnPurpose(early.by, late.by) ||
+        facts.excuses(
+          "an added compensation may have undone a step of unknown outcome",
+          facts.mayBeUndone(early),
+        )
       )
         continue;
       yield `${early.by.site.path} in ${runName(early.by.run)} and ${runName(late.by.run)}`;
@@ -151,20 +190,41 @@ const CHECKS: Readonly<Record<string, Check>> = {
       if (first.site.path !== second.site.path) continue;
       // A fork repeats a step that has failed or was undone.
       const effect = facts.ledger.effects.get(first.idempotencyKey);
-      const isVoid =
-        effect === undefined ||
-        effect.undoneBy.length > 0 ||
-        facts.isInDoubt(effect) ||
-        facts.isTakenAsUndone(effect);
       const isFork = runName(first.run) !== runName(second.run);
-      if (isFork && (isVoid || facts.startsOver(first, second))) continue;
+      if (isFork && (effect === undefined || effect.undoneBy.length > 0)) continue;
+      if (facts.isRepeatedOnPurpose(first, second)) continue;
+      if (
+        isFork &&
+        effect &&
+        facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect))
+      )
+        continue;
       yield `${first.site.path} in ${runName(first.run)} and ${runName(second.run)}`;
+    }
+  },
+};
+
+const CHECKS: Readonly<Record<string, Check>> = {
+  *"a step is called once"(facts) {
+    for (const [first, second] of pairs(facts.ledger.attempts)) {
+      if (first.outcome !== "succeeded" || first.lost !== null) continue;
+      if (first.site.path !== second.site.path || first.isUndo !== second.isUndo) continue;
+      if (runName(first.run) === runName(second.run) && !facts.hasCrashAfter(first))
+        yield `${first.site.path} twice in ${runName(first.run)}, without a fault`;
+    }
+  },
+
+  *"a blocked fork does nothing more"({ ledger }) {
+    for (const run of ledger.runs) {
+      const hasGoneOn = ["completed", "failed", "continuedAsNew"].includes(run.status);
+      if (hasGoneOn && ledger.blockedForks.has(runName(run)))
+        yield `${runName(run)} is ${run.status}`;
     }
   },
 
   *"a run takes one branch of a patch"(facts) {
     const branchOf = ({ site }: Attempt) => /patch\d+\.\w+/.exec(site.path)?.[0];
-    const attempts = facts.ledger.attempts.filter((one) => branchOf(one) && !facts.isUnseen(one));
+    const attempts = facts.ledger.attempts.filter(branchOf);
     for (const [first, second] of pairs(attempts)) {
       if (runName(first.run) === runName(second.run) && branchOf(first) !== branchOf(second))
         yield `${runName(first.run)} ran ${first.site.path} and ${second.site.path}`;
@@ -213,20 +273,27 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 };
 
-/** Returns what is wrong with a ledger, at most one violation per check. */
-export function judge(ledger: Ledger): Violation[] {
+/** Returns what is wrong with a ledger. */
+export function judge(ledger: Ledger): Verdict {
+  const facts = new Facts(ledger);
   const found = [...ledger.violations];
   // Without its runs, the program has not ended, which is a violation already.
   if (ledger.runs.length > 0) {
-    const facts = new Facts(ledger);
-    for (const [check, find] of Object.entries(CHECKS)) {
+    // All that follows from the first mix-up is excused with it.
+    const [mixUp] = ledger.mixUps;
+    const isExcused =
+      mixUp !== undefined &&
+      facts.excuses("no history tells two calls apart", isInvisible(mixUp, ledger));
+    for (const [check, find] of Object.entries({ ...(!isExcused && EFFECT_CHECKS), ...CHECKS })) {
       for (const seen of find(facts)) found.push({ check, seen });
     }
   }
-  return found.filter(
+  const violations = found.filter(
     ({ check }, at) =>
-      found.findIndex((one) => one.check === check) === at && !isCausedByAwait(check, ledger),
+      found.findIndex((one) => one.check === check) === at &&
+      !facts.excuses("an awaited marker let a sibling get ahead", isCausedByAwait(check, ledger)),
   );
+  return { violations, exemptions: facts.exemptions };
 }
 
 /** A new `await` lets a sibling that does not wait get ahead, whatever is awaited. The history then diverges, and the run is blocked. */
@@ -247,6 +314,7 @@ class Facts {
   /** In the order in which they took place. */
   readonly effects: readonly Effect[];
   readonly undos: readonly Attempt[];
+  readonly exemptions = new Set<Exemption>();
   readonly #runs: ReadonlyMap<string, EndedRun>;
 
   constructor(ledger: Ledger) {
@@ -319,8 +387,15 @@ class Facts {
 
   // ---- exemptions
 
-  /** `terminate`, `runTimeout` and `continueAsNew` cut clean-up short. So does a parent that ends, unless it had to wait for the child. */
+  /** Returns `applies`, and counts the exemption if it does. */
+  excuses(exemption: Exemption, applies: boolean): boolean {
+    if (applies) this.exemptions.add(exemption);
+    return applies;
+  }
+
+  /** `terminate`, `runTimeout` and `continueAsNew` cut clean-up short. So does a parent that ends, unless it had to wait for the child. A blocked fork, and a run that waits for one, never get to it. */
   isCut(run: EndedRun): boolean {
+    if (run.status === "running" || this.ledger.blockedForks.has(runName(run))) return true;
     if (run.status !== "terminated")
       return run.status === "timedOut" || run.status === "continuedAsNew";
     const parents = this.ledger.runs.filter(
@@ -365,12 +440,11 @@ class Facts {
     const attempts = this.#attemptsOf(effect);
     const succeeded = attempts.filter(({ outcome }) => outcome === "succeeded");
     if (succeeded.every(({ lost }) => lost === "timeout")) return true;
-    if (this.isUnseen(effect.by)) return true;
     const { by } = effect;
     const runs = this.forksOf(this.run(by.run));
     const hasCause =
       this.hasCrashAfter(by) ||
-      (by.site.work.ms ?? 0) > SAGA_WAIT_MS ||
+      durationOf(by.site.work, by.site.item) > SAGA_WAIT_MS ||
       runs.some((run) => this.isCut(run));
     const isWarned = this.ledger.warned.some(
       ({ workflowId, operation }) => workflowId === by.run.workflowId && operation === by.operation,
@@ -384,45 +458,38 @@ class Facts {
     return hasCause && (isWarned || isInterrupted);
   }
 
-  /** The old code started the attempt and died before anything of it was in the history, so the marker before it was true. */
-  isUnseen(attempt: Attempt): boolean {
-    const { run, operation, startedAt, site } = attempt;
-    const { history } = this.#runs.get(runName(run)) as EndedRun;
-    const record = history.findIndex(({ key }) => key?.startsWith("patch:"));
+  /** The description of the run names the compensation of this step as owed. */
+  owesUndo(run: EndedRun, path: string): boolean {
+    const owed = owedBy(run);
+    return this.undos.some(({ site, operation }) => site.path === path && owed.includes(operation));
+  }
+
+  /** No function has the result of the step, and an `addCompensation` of its saga ran. A fork cannot rely on its idempotency key then. */
+  mayBeUndone(effect: Effect): boolean {
+    const { site, run } = effect.by;
+    const forks = this.forksOf(this.run(run));
     return (
-      this.ledger.notesOf(run).isPatched &&
-      startedAt < this.ledger.deployedAt &&
-      !/patch\d+\.new/.test(site.path) &&
-      history.slice(0, record).every(({ key }) => key !== operation)
+      !this.#isReceived(effect) &&
+      this.undos.some(
+        (undo) =>
+          undo.site.work.undo === "addCompensation" &&
+          undo.site.sagas[0] === site.sagas[0] &&
+          forks.includes(this.run(undo.run)),
+      )
     );
   }
 
-  /** A step that was in flight when its run ended gets a new idempotency key in a fork if one of its attempts had failed. */
-  hasLostItsKey(effect: Effect): boolean {
-    const hasFailed = this.#attemptsOf(effect).some(
-      ({ outcome, lost }) => outcome === "failed" || lost === "timeout",
+  /** The second attempt is in a later run, because of `afterFailure: "repeat"` or of a child that was not resumed. */
+  isRepeatedOnPurpose(first: Attempt, second: Attempt): boolean {
+    return (
+      runName(first.run) !== runName(second.run) &&
+      (this.excuses("a child started over", this.#startsOver(first, second)) ||
+        this.excuses("the user chose to repeat", first.site.mayRepeat === true))
     );
-    return hasFailed && !this.#isReceived(effect);
-  }
-
-  /** A fork takes an `addCompensation` to have undone another step of its saga, unless it has the name of a step that has started. */
-  isTakenAsUndone({ by }: Effect): boolean {
-    if (by.site.work.undo === "compensate") return false;
-    const forks = this.forksOf(this.run(by.run));
-    return this.undos.some(({ site, run }) => {
-      if (site.work.undo !== "addCompensation" || site.sagas[0] !== by.site.sagas[0]) return false;
-      const hasStarted = this.ledger.attempts.some(
-        (one) => !one.isUndo && one.site.path === site.path,
-      );
-      const isReceived = this.receipt(this.run(run), site.path) !== undefined;
-      return (
-        forks.includes(this.run(run)) && !isReceived && !(site.work.undoHasItsName && hasStarted)
-      );
-    });
   }
 
   /** Between the attempts, a child around them that had not completed was started from its beginning, and no fork asked to resume it. */
-  startsOver(first: Attempt, second: Attempt): boolean {
+  #startsOver(first: Attempt, second: Attempt): boolean {
     return this.ledger.runs.some((run) => {
       const before = this.#runs.get(runName({ ...run, runNumber: run.runNumber - 1 }));
       if (

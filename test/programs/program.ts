@@ -10,7 +10,13 @@ export type Failing = "once" | "untilFork" | "always";
 /** A step with one effect in the outside world, which takes place when the step ends. */
 export interface Work {
   readonly ms?: number;
+  /** Makes its duration differ between the items of a `loop`, an `each` or a `map`. */
+  readonly perItemMs?: number;
   readonly fails?: Failing;
+  /** The service acts, and answers only after the timeout. Has no meaning without `timeoutMs`. */
+  readonly answersLate?: Failing;
+  /** Fails or answers late only for the item with this index. */
+  readonly badItem?: number;
   /** Three attempts instead of one. */
   readonly retries?: true;
   /** Its own failures, not those of its compensation, are `NonRetryableError`s. */
@@ -37,14 +43,27 @@ export interface ChildOptions {
 
 type Body = readonly Block[];
 
+/** The names that steps and scopes share. Two are the engine's own words. */
+export const NAMES: readonly string[] = ["pay", "undo", "canStart"];
+
 /** A piece of workflow code. A `body` runs in sequence, except that of `all`, `allSettled` and `race`. */
-export type Block =
-  | ({ readonly type: "step" } & Work)
-  | { readonly type: "sleep"; readonly ms?: number }
+export type Block = Shape & {
+  /** The name that the engine gets for a step or a scope. Without it, the block has a name of its own. */
+  readonly name?: string;
+};
+
+type Shape =
+  /** A `helper` is the function `setStatus`, which the good path and the error handling share. Its author lets forks repeat it. */
+  | ({ readonly type: "step"; readonly helper?: true } & Work)
+  | { readonly type: "sleep"; readonly ms?: number; readonly perItemMs?: number }
   | { readonly type: "throw" }
   /** Adds 1 to the workflow's variable. */
   | { readonly type: "assign" }
-  | { readonly type: "sequence" | "saga" | "all" | "allSettled" | "race"; readonly body: Body }
+  | { readonly type: "sequence" | "saga" | "all" | "race"; readonly body: Body }
+  /** `collects` keeps the errors, and the function throws them at its end. */
+  | { readonly type: "allSettled"; readonly collects?: true; readonly body: Body }
+  /** Runs the body for two items or `items`, without scopes: `loop` in sequence, `each` in a `Promise.all`. */
+  | { readonly type: "loop" | "each"; readonly items?: number; readonly body: Body }
   | {
       readonly type: "map";
       readonly items?: number;
@@ -57,16 +76,38 @@ export type Block =
       readonly shield?: true;
       readonly body: Body;
     }
-  /** Catches every error, and runs `cleanUp` in a shielded scope. */
-  | { readonly type: "try"; readonly rethrows?: true; readonly body: Body; readonly cleanUp?: Body }
+  | Try
   /** A scope with a handler for the signal "note". */
   | { readonly type: "listen"; readonly timeoutMs?: number; readonly body: Body }
-  /** The old code runs `old`. The new code runs `body` if its marker is true. */
-  | { readonly type: "patch"; readonly body: Body; readonly old?: Body }
+  | Patch
   /** Races waits for the signals "yes" and "no" against a scope with the body. Only the root workflow waits. */
   | { readonly type: "poll"; readonly body: Body }
   | ({ readonly type: "child"; readonly body: Body } & ChildOptions)
   | (Graph & ChildOptions);
+
+interface Try {
+  readonly type: "try";
+  readonly body: Body;
+  readonly catch?: Body;
+  readonly finally?: Body;
+  /** What follows `catch`: the same error, a new one, or the same at the end of the function. By default the function goes on. */
+  readonly throws?: "same" | "new" | "later";
+  /** `catch` and `finally` run without a shielded scope around them. */
+  readonly unshielded?: true;
+  /** The author lets forks repeat `catch` and `finally`. That is implied if they use a name that others share. */
+  readonly repeats?: true;
+}
+
+/** The old code runs `old`. The new code runs `body` if its marker is true. */
+interface Patch {
+  readonly type: "patch";
+  readonly body: Body;
+  readonly old?: Body;
+  /** Uses `await ctx.patched` instead of `ctx.isPatched`. */
+  readonly awaits?: true;
+  /** The other items skip the block, in both versions of the code. */
+  readonly onlyItem?: number;
+}
 
 export type BlockOf<Type> = Block & { readonly type: Type };
 
@@ -123,8 +164,8 @@ export type Action = { readonly afterCalls?: number; readonly afterMs?: number }
   | { readonly type: "withdraw"; readonly times?: number }
   /** Kills the leader, a follower or all nodes. On one node, each is a restart. */
   | { readonly type: "crash"; readonly node?: "leader" | "follower"; readonly downMs?: number }
-  /** Waits for the end of the run first. Does nothing if the run has completed. */
-  | { readonly type: "fork"; readonly resumesChildren?: true }
+  /** Waits for the end of the run first. Retries a compensation if one is owed, and otherwise does nothing if the run has completed. */
+  | { readonly type: "fork"; readonly resumesChildren?: true; readonly saysKeep?: true }
 );
 
 export interface Program {
@@ -134,6 +175,12 @@ export interface Program {
   readonly startDelayMs?: number;
   readonly runTimeoutMs?: number;
   readonly replaysAlways?: true;
+  /** Duration of each write to a disk. */
+  readonly diskMs?: number;
+  readonly idleEvictionMs?: number;
+  readonly stepConcurrency?: number;
+  /** Passes `afterFailure: "repeat"` to `fork` instead of to steps and scopes, if that is right: see `repeatsInFork`. */
+  readonly answersInFork?: true;
   /** Every workflow and defined graph has a handler for its failures. */
   readonly onFailure?: true;
   /** The root is started for a tenant, which interceptors carry into every attempt. */
@@ -159,6 +206,18 @@ export function partsOf(part: Part): [field: string, parts: readonly Part[]][] {
 /** A part and everything in it, in the order of the text. */
 export function flatten(part: Part): Part[] {
   return [part, ...partsOf(part).flatMap(([, parts]) => parts.flatMap(flatten))];
+}
+
+/** True if the forks say "repeat". That is right only for one function in which every error ends the run. */
+export function repeatsInFork(program: Program): boolean {
+  const { root } = program;
+  if (!program.answersInFork || root.type !== "workflow") return false;
+  if (root.onDeposit?.length || root.onWithdraw?.length) return false;
+  return (flatten(root) as Block[]).every((block) =>
+    block.type === "try"
+      ? block.throws === "same"
+      : !["allSettled", "race", "poll", "child", "graph"].includes(block.type),
+  );
 }
 
 /** Returns a function that names each part of a program by its type and a number, such as `step2`. */

@@ -46,6 +46,11 @@ export function attemptsMaxOf({ retries }: Work): number {
   return retries ? 3 : 1;
 }
 
+/** The duration of a step or a sleep for an item. The second item is the slowest, so that items overtake in both directions. */
+export function durationOf({ ms = 0, perItemMs = 0 }: Work, item = 0): number {
+  return ms + perItemMs * ((item * 2) % 3);
+}
+
 export function stepOptionsOf(work: Work): StepOptions {
   const retry = { maximumAttempts: attemptsMaxOf(work), initialInterval: 100 };
   return {
@@ -68,6 +73,8 @@ export class World {
   onCall: () => void = () => {};
   /** The attempts in flight, with their nodes. */
   readonly #running = new Map<Attempt, { nodeId: string; signal: AbortSignal; stop: () => void }>();
+  /** The idempotency keys of the results that have reached a function. */
+  readonly #received = new Set<string>();
   #lastFields: Record<string, unknown> = {};
 
   /** The tenant that each attempt must see; undefined if the program has none. */
@@ -94,7 +101,24 @@ export class World {
   keyIn(receipt: unknown): string {
     if (receipt instanceof SealedReceipt !== this.#hasOwnType)
       this.ledger.violated("a value keeps its class", JSON.stringify(receipt));
+    this.#received.add(String(receipt));
     return String(receipt);
+  }
+
+  /** Returns the path of the call that made the effect with this idempotency key. */
+  makerOf(key: string): string {
+    return this.ledger.effects.get(key)?.by.site.path ?? `an unknown call (${key})`;
+  }
+
+  /** Notes that what the call `maker` produced has reached the call `receiver`. */
+  arrived({ workflowId, runNumber }: RunRef, receiver: string, maker: string): void {
+    const { ledger } = this;
+    const run = this.isLive ? { workflowId, runNumber } : null;
+    if (run !== null) ledger.notesOf(run).makers.set(receiver, maker);
+    const isKnown = ledger.mixUps.some((one) => one.receiver === receiver && one.maker === maker);
+    if (receiver === maker || isKnown) return;
+    ledger.mixUps.push({ run, receiver, maker });
+    ledger.write(`${receiver} (${run ? runName(run) : "replay"}) RECEIVES the outcome of ${maker}`);
   }
 
   /** The logger for the runtime. */
@@ -132,10 +156,18 @@ export class World {
   /** Makes the effect of a step, and returns its receipt. */
   async perform(site: Site, step: StepContext): Promise<Receipt> {
     const { effects } = this.ledger;
-    const { ms, fails } = site.work;
+    const { work, item = 0 } = site;
+    const { fails, answersLate } = (work.badItem ?? item) === item ? work : ({} as Work);
     const key = step.idempotencyKey;
     const attempt = this.#start(site, step, false);
-    if (!effects.has(key)) await this.#wait(attempt, step, ms);
+    if (!effects.has(key)) await this.#wait(attempt, step, durationOf(work, item));
+    const isActing =
+      effects.has(key) || (attempt.outcome === "running" && !this.#isFailing(attempt, fails));
+    if (isActing && work.timeoutMs !== undefined && this.#isFailing(attempt, answersLate)) {
+      const at = this.ledger.write(`${describe(attempt)} has acted, and does not answer`);
+      if (!effects.has(key)) effects.set(key, { by: attempt, at, undoneBy: [] });
+      await this.#wait(attempt, step, work.timeoutMs + 1, true);
+    }
     const at = this.#end(attempt, step, effects.has(key) ? undefined : fails);
     if (!effects.has(key)) effects.set(key, { by: attempt, at, undoneBy: [] });
     return this.#hasOwnType ? new SealedReceipt(key) : key;
@@ -144,6 +176,8 @@ export class World {
   /** Undoes the effect with this receipt; without one, whatever stands at the site. */
   async undo(site: Site, step: StepContext, receipt?: string): Promise<void> {
     const attempt = this.#start(site, step, true);
+    if (receipt !== undefined && this.makerOf(receipt) !== site.path)
+      this.ledger.write(`the undo of ${site.path} has the result of ${this.makerOf(receipt)}`);
     const isRepeat = this.ledger.attempts.some(
       ({ idempotencyKey, outcome }) =>
         idempotencyKey === step.idempotencyKey && outcome === "succeeded",
@@ -178,6 +212,12 @@ export class World {
     };
     this.ledger.write(`${describe(attempt)} starts`);
     this.ledger.attempts.push(attempt);
+    if (
+      !isUndo &&
+      this.#received.has(step.idempotencyKey) &&
+      this.makerOf(step.idempotencyKey) === site.path
+    )
+      this.ledger.violated("a step is called once", `${site.path} after its result had arrived`);
     if (TENANTS.getStore() !== this.tenant) {
       this.ledger.violated("a step sees its tenant", `${site.path}: ${TENANTS.getStore()}`);
     }
@@ -190,11 +230,16 @@ export class World {
     return attempt;
   }
 
-  async #wait(attempt: Attempt, { abortSignal, nodeId }: StepContext, ms = 0): Promise<void> {
+  async #wait(
+    attempt: Attempt,
+    { abortSignal, nodeId }: StepContext,
+    ms = 0,
+    ignoresAbort = attempt.site.work.ignoresAbort,
+  ): Promise<void> {
     if (ms === 0) return;
     await new Promise<void>((resolve, reject) => {
       const stop = (): void => {
-        if (attempt.site.work.ignoresAbort || attempt.outcome !== "running") return;
+        if (ignoresAbort || attempt.outcome !== "running") return;
         attempt.outcome = "aborted";
         resolve();
       };
@@ -238,6 +283,6 @@ export class World {
   }
 }
 
-function describe({ site, isUndo, run, idempotencyKey }: Attempt): string {
-  return `${isUndo ? "undo of " : ""}${site.path} (${runName(run)}, key ${idempotencyKey.slice(3, 7)})`;
+function describe({ site, isUndo, run, operation, idempotencyKey }: Attempt): string {
+  return `${isUndo ? "undo of " : ""}${site.path} (${runName(run)} ${operation}, key ${idempotencyKey.slice(3, 7)})`;
 }
