@@ -21,7 +21,6 @@ import {
 } from "./interpreter.ts";
 import { type Attempt, type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
 import { NEIGHBOUR, Neighbours } from "./neighbours.ts";
-import { afterFailure, owedBy } from "./pending.ts";
 import { type Action, flatten, type Program, repeatsInFork } from "./program.ts";
 import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
@@ -292,17 +291,18 @@ class Driver {
   async #fork(action: Action & { readonly type: "fork" }, repeats: boolean): Promise<void> {
     const ledger = this.#ledger;
     const run = await this.#root.describe();
-    const [from] = owedBy(run);
+    const [from] = run.owedCompensations;
     if (run.status === "completed" && from === undefined) return;
     if (run.status === "running" && !ledger.blockedForks.has(runName(run))) return;
     // The oracle tells by their times which fork started a child.
     if (ledger.forks.length > 0) await this.#runtime.sleep(1);
     const resumesChildren = action.resumesChildren === true;
     ledger.forks.push({ atMs: this.#runtime.now(), resumesChildren });
+    const answer = repeats ? "repeat" : action.saysKeep && "keep";
     const options = {
       from,
       children: resumesChildren ? "resume" : "restart",
-      ...afterFailure(repeats ? "repeat" : action.saysKeep === true && "keep"),
+      afterFailure: from === undefined ? answer : undefined,
     } as const;
     ledger.write(`fork of ${runName(run)} with ${JSON.stringify(options)}`);
     await this.#root.fork(options).catch((error: Error) => {
@@ -343,7 +343,7 @@ class Driver {
     for (const { workflowId, runNumber } of runs) {
       if (!`${workflowId}/`.startsWith(`${id}/`)) continue;
       const run = await this.#runtime.getRun(workflowId, { runNumber }).describe();
-      if (!/Fork_?Mismatch/i.test(run.blockedBy ?? "")) continue;
+      if (!run.blockedBy?.startsWith("ForkMismatchError")) continue;
       isFound = true;
       this.#ledger.blockedForks.add(runName(run));
       this.#ledger.write(`${runName(run)} is blocked: ${run.blockedBy}`);

@@ -25,7 +25,6 @@ import {
   runName,
   type Site,
 } from "./ledger.ts";
-import { afterFailure, isPatched, PENDING } from "./pending.ts";
 import {
   type Block,
   type BlockOf,
@@ -51,6 +50,8 @@ export const VOTES: readonly string[] = ["yes", "no"];
 
 /** The code of the error that blocks a fork. */
 export const FORK_MISMATCH = "ERR_FORK_MISMATCH";
+
+const REPEAT = { afterFailure: "repeat" } as const;
 
 /** Receipts by node name, and under `order` the names of the nodes that have run. */
 export type GraphState = Readonly<Record<string, unknown>>;
@@ -490,8 +491,7 @@ export class Interpreter {
     const name = this.#nameOf(block);
     const undecided = frame.combinators.filter(({ isSettled }) => !isSettled);
     frame.seen.hasMarker ||= !this.#isNewCode;
-    const awaits = block.awaits || !PENDING.isPatched;
-    const isNew = this.#isNewCode && (awaits ? await ctx.patched(name) : isPatched(ctx, name));
+    const isNew = this.#isNewCode && (block.awaits ? await ctx.patched(name) : ctx.isPatched(name));
     if (block.awaits && !isNew && undecided.some(({ isSettled }) => isSettled))
       this.#world.ledger.hasOvertakenMarker = true;
     // Nothing that the old code did after this point is in the history.
@@ -530,7 +530,7 @@ export class Interpreter {
     const site: Site = { path, work: block, sagas, item, mayRepeat, handlesError, isAfterMarker };
     const undo = sagas.length === 0 ? undefined : block.undo;
     const saga = ctx as WorkflowContext & Saga;
-    const options = { ...stepOptionsOf(block), ...afterFailure(repeatedBy === "step" && "repeat") };
+    const options = { ...stepOptionsOf(block), ...(repeatedBy === "step" && REPEAT) };
     if (undo === "addCompensation") {
       const { atMostOnce: _atMostOnce, ...repeatable } = block;
       saga.addCompensation(
@@ -630,7 +630,7 @@ export class Interpreter {
     const inner: Frame = { ...frame, handling: { ...after, repeatedBy } };
     if (block.unshielded) return this.#sequence(body, inner);
     const name = block.name ?? `${this.#nameOf(block)} ${clause}`;
-    const options = { shield: true, ...afterFailure(repeatedBy === "scope" && "repeat") };
+    const options = { shield: true, ...(repeatedBy === "scope" && REPEAT) };
     return this.#call(frame, `${this.#pathOf(block, frame)}.${clause}`, name, () =>
       this.#open(name, body, { ...inner, scopes: `${frame.scopes}${name}/` }, options),
     );

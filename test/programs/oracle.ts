@@ -17,7 +17,6 @@ import {
   type Violation,
 } from "./ledger.ts";
 import { isInvisible } from "./mix-ups.ts";
-import { owedBy, PENDING } from "./pending.ts";
 import { attemptsMaxOf, durationOf } from "./world.ts";
 
 /** Time for which a saga waits for an attempt without a timeout. */
@@ -147,8 +146,7 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
     for (const { site, run: ref, operation } of facts.undos) {
       const run = facts.run(ref);
       if (!facts.hasFailedUndo(run, site.path) || facts.isCut(run)) continue;
-      if (PENDING.owedCompensations && !facts.owesUndo(run, site.path))
-        yield `${runName(run)} does not owe ${operation}`;
+      if (!facts.owesUndo(run, site.path)) yield `${runName(run)} does not owe ${operation}`;
       const isLogged = facts.ledger.failedUndos.some(
         (line) => line.operation === operation && runName(line) === runName(ref),
       );
@@ -460,7 +458,7 @@ class Facts {
 
   /** The description of the run names the compensation of this step as owed. */
   owesUndo(run: EndedRun, path: string): boolean {
-    const owed = owedBy(run);
+    const owed = run.owedCompensations;
     return this.undos.some(({ site, operation }) => site.path === path && owed.includes(operation));
   }
 

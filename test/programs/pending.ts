@@ -1,30 +1,8 @@
-/** The parts of the API that the generator is written for and the engine does not have yet, and the programs that need them. */
-import type { RunDescription, WorkflowContext } from "../../src/index.ts";
+/** Holds back the programs that the engine does not get right yet. */
 import { flatten, type Program } from "./program.ts";
 
-/** Each becomes true when the engine has it. */
-export const PENDING: Readonly<
-  Record<"shapes" | "afterFailure" | "owedCompensations" | "isPatched", boolean>
-> = {
-  /** Forks and deployments of programs with shared names, unknown outcomes and added compensations. */
-  shapes: false,
-  afterFailure: false,
-  owedCompensations: false,
-  isPatched: false,
-};
-
-/** The option of a step, a scope or a fork. */
-export function afterFailure(choice: "keep" | "repeat" | false): object {
-  return PENDING.afterFailure && choice ? { afterFailure: choice } : {};
-}
-
-export function owedBy(run: RunDescription): readonly string[] {
-  return PENDING.owedCompensations ? (Reflect.get(run, "owedCompensations") as string[]) : [];
-}
-
-export function isPatched(ctx: WorkflowContext, id: string): boolean {
-  return (ctx as unknown as { isPatched(id: string): boolean }).isPatched(id);
-}
+/** `shapes`: forks and deployments of programs with shared names, unknown outcomes and added compensations. */
+const PENDING = { shapes: process.env["SHAPES"] === "1" };
 
 /** Takes out of a program what the engine gets wrong in a fork or behind a marker. */
 export function withoutPendingShapes(program: Program): Program {
@@ -38,8 +16,7 @@ export function withoutPendingShapes(program: Program): Program {
     const dropped = ["name", "helper", "repeats", "answersInFork"];
     if (isForked && isWork) dropped.push("timeoutMs", "retries");
     if (isForked && part["throws"] === "new") dropped.push("throws");
-    if (isPatching) dropped.push("undoMs", "diskMs", "exclusive");
-    if (part["type"] === "patch") part["awaits"] = true;
+    if (isPatching) dropped.push("undoMs", "diskMs");
     for (const field of dropped) Reflect.deleteProperty(part, field);
     if (part["type"] === "loop" || part["type"] === "each") part["items"] = 1;
     if (isForked && part["undo"] === "addCompensation") part["undo"] = "compensate";
