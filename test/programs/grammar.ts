@@ -1,6 +1,5 @@
 /** Draws random programs, and shrinks them. The weights favour sagas that are disturbed while their steps are in flight, and batches that are repaired. */
 import * as fc from "fast-check";
-import { withoutPendingShapes } from "./pending.ts";
 import {
   type Action,
   type Block,
@@ -434,10 +433,7 @@ class Programs extends fc.Arbitrary<Program> {
     shareNames(whole, random);
     awaitMarker(whole, random);
     const hasHandler = random.nextInt(1, 100) <= 25;
-    return new fc.Value(
-      withoutPendingShapes(hasHandler ? { ...whole, onFailure: true } : whole),
-      undefined,
-    );
+    return new fc.Value(hasHandler ? { ...whole, onFailure: true } : whole, undefined);
   }
 
   canShrinkWithoutContext(_value: unknown): _value is Program {

@@ -524,10 +524,19 @@ export class Interpreter {
         ? "step"
         : handling?.repeatedBy;
     const path = this.#pathOf(block, frame);
-    const mayRepeat = Boolean(repeatedBy) && frame.seen.hasError;
+    const isAfterError = frame.seen.hasError;
     const handlesError = handling?.hasError === true;
     const isAfterMarker = frame.seen.hasMarker;
-    const site: Site = { path, work: block, sagas, item, mayRepeat, handlesError, isAfterMarker };
+    const site: Site = {
+      path,
+      work: block,
+      sagas,
+      item,
+      repeatedBy,
+      isAfterError,
+      handlesError,
+      isAfterMarker,
+    };
     const undo = sagas.length === 0 ? undefined : block.undo;
     const saga = ctx as WorkflowContext & Saga;
     const options = { ...stepOptionsOf(block), ...(repeatedBy === "step" && REPEAT) };

@@ -23,8 +23,10 @@ export interface Site {
   readonly sagas: readonly string[];
   /** Index of the item of the innermost `loop`, `each` or `map` around it. */
   readonly item?: number | undefined;
-  /** It was called after an error, and its author or the operator lets forks repeat it. */
-  readonly mayRepeat?: boolean;
+  /** Who lets forks repeat it if it comes after the failure. */
+  readonly repeatedBy?: "step" | "scope" | "fork" | null | undefined;
+  /** The function had seen an error when it called the step. */
+  readonly isAfterError?: boolean;
   /** It is in a `catch` or `finally` block that an error has entered. */
   readonly handlesError?: boolean;
   /** The old code has called it after the place of the marker. */

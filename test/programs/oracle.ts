@@ -146,7 +146,15 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
     for (const { site, run: ref, operation } of facts.undos) {
       const run = facts.run(ref);
       if (!facts.hasFailedUndo(run, site.path) || facts.isCut(run)) continue;
-      if (!facts.owesUndo(run, site.path)) yield `${runName(run)} does not owe ${operation}`;
+      const forks = facts.forksOf(run);
+      const isMadeUpFor = facts.undos.some(
+        (undo) =>
+          undo.site.path === site.path &&
+          undo.outcome === "succeeded" &&
+          forks.includes(facts.run(undo.run)),
+      );
+      if (!isMadeUpFor && !forks.some((one) => facts.owesUndo(one, site.path)))
+        yield `${runName(run)} does not owe ${operation}`;
       const isLogged = facts.ledger.failedUndos.some(
         (line) => line.operation === operation && runName(line) === runName(ref),
       );
@@ -482,8 +490,25 @@ class Facts {
     return (
       runName(first.run) !== runName(second.run) &&
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
-        this.excuses("the user chose to repeat", first.site.mayRepeat === true))
+        this.excuses("the user chose to repeat", this.#mayRepeat(first)))
     );
+  }
+
+  /** "repeat" was said for a step after an error. If the function throws an error of its own, marked steps right before that count too. */
+  #mayRepeat({ site, run }: Attempt): boolean {
+    if (!site.repeatedBy || site.isAfterError) return Boolean(site.repeatedBy);
+    const { status, history } = this.run(run);
+    const calls = [...this.ledger.notesOf(run).calls.values()];
+    const later = calls
+      .slice(calls.findIndex(({ path }) => path === site.path) + 1)
+      .filter(({ beside }) => !beside.includes(site.path));
+    const error = JSON.stringify(history.at(-1)?.value ?? null);
+    const hasGoneOn = later.some(({ path, outcome }) =>
+      outcome === "resolved"
+        ? this.ledger.attempts.some((one) => one.site.path === path && !one.site.repeatedBy)
+        : error.includes(`${path} has failed`),
+    );
+    return site.repeatedBy !== "fork" && status === "failed" && !hasGoneOn;
   }
 
   /** Between the attempts, a child around them that had not completed was started from its beginning, and no fork asked to resume it. */
