@@ -27,6 +27,8 @@ export interface Mode {
   readonly lateMs: number;
   /** True if calls come from outside, over HTTP. */
   readonly isRemote?: boolean;
+  /** If set, only the scenarios whose titles start with this run. */
+  readonly only?: string;
 }
 
 /** Each seed kills the leader at other moments. */
@@ -74,6 +76,11 @@ export const CALL_MODES: readonly Mode[] =
 /** For the files that the slow suite runs on PostgreSQL too. */
 export function withPostgres(modes: readonly Mode[]): readonly Mode[] {
   return IS_SLOW && !IS_FULL ? [...modes, ...POSTGRES.slice(0, 1)] : modes;
+}
+
+/** Lets the quick suite run the scenarios whose titles start with `only` on three nodes too, with a killed leader. */
+export function withQuickCluster(modes: readonly Mode[], only: string): readonly Mode[] {
+  return IS_SLOW ? modes : [...modes, ...KILLED.slice(0, 1).map((mode) => ({ ...mode, only }))];
 }
 
 function three(
@@ -147,7 +154,7 @@ export function describeModes(
       const isExcepted = EXCEPTIONS.some(
         (one) => title.startsWith(one.title) && one.modes.includes(mode.name),
       );
-      if (!isExcepted) test(title, body);
+      if (!isExcepted && title.startsWith(mode.only ?? "")) test(title, body);
       titles.get(mode)?.add(title);
     });
   });

@@ -2,7 +2,14 @@
 import { type AnyWorkflow, defineWorkflow, query, signal, update } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
+import {
+  describeModes,
+  eventsOf,
+  MODES,
+  openIn,
+  type ScenarioRuntime,
+  withQuickCluster,
+} from "./modes.ts";
 
 const page = defineWorkflow(
   { name: "page", version: 1, runTimeout: "1h" },
@@ -42,7 +49,7 @@ async function atRest(runtime: ScenarioRuntime): Promise<void> {
   throw new Error("runs are left");
 }
 
-describeModes(MODES, (mode, test) => {
+describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
   const open = (...workflows: AnyWorkflow[]): Promise<ScenarioRuntime> => openIn(mode, workflows);
 
   test("scenario 68: a run signals another one, a child its parent, and a step its own run", async () => {

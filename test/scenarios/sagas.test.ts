@@ -9,7 +9,7 @@ import {
 } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CLUSTER_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
+import { CLUSTER_MODES, describeModes, eventsOf, openIn, withQuickCluster } from "./modes.ts";
 
 /** A killed leader costs an attempt, so a limit of one attempt would also fail steps that threw nothing. */
 const NO_RANGE_ERRORS = { nonRetryableErrors: [RangeError] };
@@ -28,7 +28,7 @@ async function stepsOf(run: Parameters<typeof eventsOf>[0]): Promise<string[]> {
   return events.flatMap((event) => /^Checkpoint (?<key>.*)$/.exec(event)?.groups?.["key"] ?? []);
 }
 
-describeModes(CLUSTER_MODES, (mode, test) => {
+describeModes(withQuickCluster(CLUSTER_MODES, "scenario 105"), (mode, test) => {
   test("scenario 69: in a race for the first success of waits and failing steps, a success wins and a failure does not", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const settled = async (name: string): Promise<string> => {

@@ -3,7 +3,15 @@ import { defineWorkflow, matchesError, RetryAfter, type StepContext } from "raft
 import { expect } from "vitest";
 import { deferred, errorOf } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { attempts, describeModes, eventsOf, MODES, openIn, withPostgres } from "./modes.ts";
+import {
+  attempts,
+  describeModes,
+  eventsOf,
+  MODES,
+  openIn,
+  withPostgres,
+  withQuickCluster,
+} from "./modes.ts";
 
 class CardDeclined extends Error {
   override readonly name = "CardDeclined";
@@ -11,7 +19,7 @@ class CardDeclined extends Error {
 
 const FAST = { initialInterval: 10, jitter: "none" } as const;
 
-describeModes(withPostgres(MODES), (mode, test) => {
+describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test) => {
   test("scenario 18: a step that fails twice runs three times; the history lists the attempts", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(

@@ -2,7 +2,14 @@
 import { defineWorkflow, query, update } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
+import {
+  CALL_MODES,
+  describeModes,
+  eventsOf,
+  openIn,
+  withPostgres,
+  withQuickCluster,
+} from "./modes.ts";
 
 const hall = defineWorkflow(
   {
@@ -37,7 +44,7 @@ const hall = defineWorkflow(
   },
 );
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(withQuickCluster(withPostgres(CALL_MODES), "scenario 76"), (mode, test) => {
   test("scenario 76: an update is answered by its handler, and a refused one leaves no trace", async () => {
     await using runtime = await openIn(mode, [hall]);
     const run = await runtime.startWorkflow(hall);
