@@ -154,7 +154,29 @@ function addDeployment(program) {
   program.actions.splice(below(program.actions.length + 1), 0, { type: "deploy", ...when() });
 }
 
-/** Returns the program of a seed. Each part of its root has a unique `name`. */
+/** Blocks and actions for situations that the grammar seldom draws. */
+function rareSituation() {
+  const sleep = (ms) => ({ type: "sleep", ms });
+  const caught = (one, cleanUp) => ({ type: "try", body: [one], cleanUp });
+  const act = (type) => ({ type, afterMs: oneOf(30, 100, 200) });
+  const undoFails = { type: "step", ms: 10, undo: "compensate", undoFails: "always" };
+  const failingSaga = { type: "saga", body: [undoFails, { type: "throw" }] };
+  return oneOf(
+    // A message for the handler of a scope that has timed out and cleans up.
+    [
+      caught({ type: "listen", timeoutMs: 50, body: [caught(sleep(500), [sleep(500)])] }),
+      [act("note"), act("note")],
+    ],
+    // A marker that is recorded some time after the event before it.
+    [{ type: "patch", old: [sleep(500)], body: [{ type: "assign" }, block(1)] }, [act("deploy")]],
+    // A signal for a wait whose `then` has lost a race.
+    [{ type: "poll", mapsWaits: true, body: [sleep(10)] }, [act("yes"), act("no")]],
+    // A compensation that fails in a map that has already failed.
+    [caught({ type: "map", items: 2, body: [failingSaga] }), []],
+  );
+}
+
+/** Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a workflow starts with a rare situation. */
 export function programOf(seed) {
   state = Math.imul(seed, 0x9e3779b1);
   const program = {
@@ -165,6 +187,11 @@ export function programOf(seed) {
   };
   if (program.startDelayMs) program.actions.unshift({ type: "withdraw", times: 2 });
   if (below(100) < 37) addDeployment(program);
+  if (seed > 1000 && program.root.type === "workflow") {
+    const [first, provoking] = rareSituation();
+    program.root.body.unshift(first);
+    program.actions.unshift(...provoking);
+  }
   for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;
   return JSON.parse(JSON.stringify(program));
 }

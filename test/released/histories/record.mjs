@@ -1,7 +1,7 @@
 /**
- * Runs generated programs on the build of a release, and writes `COMMIT.json.br`: their histories, and what that build sees in a replay.
+ * Runs generated programs on the build of a release, and writes `COMMIT-FIRST_SEED.json.br`: their histories, and what that build sees in a replay.
  *
- *   node test/released/histories/record.mjs COMMIT [PROGRAMS]
+ *   node test/released/histories/record.mjs COMMIT FIRST_SEED PROGRAMS
  */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -13,7 +13,9 @@ import { below, programOf } from "./programs.mjs";
 import { replay } from "./replay.mjs";
 import { HISTORY_EVENTS_MAX, Workflows } from "./workflows.mjs";
 
-const [commit, count = "1000"] = process.argv.slice(2);
+const [commit, first, count] = process.argv.slice(2);
+if (!(Number(first) > 0 && Number(count) > 0))
+  throw new Error("expected COMMIT FIRST_SEED PROGRAMS");
 const script = fileURLToPath(new URL("../../../scripts/released.mjs", import.meta.url));
 const directory = execFileSync(process.execPath, [script, commit], { encoding: "utf8" }).trim();
 const { resolve } = createRequire(join(directory, "package.json"));
@@ -165,7 +167,7 @@ function supported(program) {
 }
 
 const recording = [];
-for (let seed = 1; seed <= Number(count); seed += 1) {
+for (let seed = Number(first); seed < Number(first) + Number(count); seed += 1) {
   const program = supported(programOf(seed));
   const runs = [];
   for (const run of await new Driver().run(program, seed)) {
@@ -186,6 +188,6 @@ for (let seed = 1; seed <= Number(count); seed += 1) {
 }
 const params = { [constants.BROTLI_PARAM_LGWIN]: 24 };
 const bytes = brotliCompressSync(JSON.stringify(recording), { params });
-writeFileSync(new URL(`${commit}.json.br`, import.meta.url), bytes);
+writeFileSync(new URL(`${commit}-${first}.json.br`, import.meta.url), bytes);
 const histories = recording.flatMap(({ runs }) => runs).length;
 console.log(`${histories} histories in ${bytes.length} bytes`);

@@ -241,13 +241,15 @@ export class Workflows {
   }
 
   /** Races two waits against a block, which may have been started earlier. */
-  async #poll({ body: [block], afterMs }, frame) {
+  async #poll({ body: [block], afterMs, mapsWaits }, frame) {
     const { ctx } = frame;
     const early = afterMs && this.#call(block, frame);
     // Its failure would be an unhandled rejection until the race.
     if (afterMs && block.type !== "step") early?.catch(() => {});
     if (afterMs) await ctx.sleep(afterMs);
-    const waits = [ctx.waitForSignal("yes"), ctx.waitForSignal("no")];
+    const waits = [ctx.waitForSignal("yes"), ctx.waitForSignal("no")].map((wait) =>
+      mapsWaits ? wait.then(String) : wait,
+    );
     return Promise.race([...waits, afterMs ? early : this.#call(block, frame)]);
   }
 
