@@ -82,8 +82,10 @@ async function expectHistoriesToReplay(
   workflows: readonly raftwork.AnyWorkflow[],
 ): Promise<void> {
   const { runs } = await runtime.listRuns({}, { limit: 1000 });
-  for (const { workflowId, runNumber, workflowName } of runs) {
-    const workflow = workflows.find(({ name }) => name === workflowName);
+  for (const { workflowId, runNumber, workflowName, workflowVersion } of runs) {
+    const workflow = workflows.find(
+      ({ name, version }) => name === workflowName && version === workflowVersion,
+    );
     if (workflow === undefined) continue;
     const history = await recordHistory(runtime.getRun(workflowId, { runNumber }).history());
     const { mismatches } = await replayHistory(workflow, history);

@@ -54,23 +54,32 @@ const SECOND_EXAMPLES: readonly Example[] = [
   { name: "21-progress", prints: "written at birch, read at amber" },
 ];
 
+const THIRD_EXAMPLES: readonly Example[] = [
+  // Nearly the same programs as those of 39a055e.
+  ...SECOND_EXAMPLES.map((example) => ({
+    ...example,
+    ...(example.name === "18-nightly-report" && {
+      prints: "to Ada: sales on 2026-03-30 were 1100",
+    }),
+    isLong: true,
+  })),
+  { name: "22-traces", prints: "  start process_order" },
+  { name: "23-web-shop", prints: "201 order taken", isLong: true, needsTsx: true },
+  { name: "25-replay", prints: "5 runs in flight: 3 the same", isLong: true },
+  { name: "26-crash-test", prints: "pass 2\n" },
+  { name: "27-postgres", prints: "9 payments, 3000 cents", isLong: true, needsPostgres: true },
+];
+
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   "2742880": FIRST_EXAMPLES,
   "39a055e": SECOND_EXAMPLES,
-  eb20337d: [
-    // Nearly the same programs as those of 39a055e.
-    ...SECOND_EXAMPLES.map((example) => ({
-      ...example,
-      ...(example.name === "18-nightly-report" && {
-        prints: "to Ada: sales on 2026-03-30 were 1100",
-      }),
-      isLong: true,
-    })),
-    { name: "22-traces", prints: "  start process_order" },
-    { name: "23-web-shop", prints: "201 order taken", isLong: true, needsTsx: true },
-    { name: "25-replay", prints: "5 runs in flight: 3 the same", isLong: true },
-    { name: "26-crash-test", prints: "pass 2\n" },
-    { name: "27-postgres", prints: "9 payments, 3000 cents", isLong: true, needsPostgres: true },
+  eb20337d: THIRD_EXAMPLES,
+  "19fd193e": [
+    ...THIRD_EXAMPLES.map((example) => ({ ...example, isLong: true })),
+    { name: "30-tenants", prints: "read globex.orders, wrote globex.archive" },
+    { name: "31-own-classes", prints: "three times 12.50 is 37.50" },
+    { name: "32-wallet", prints: "payments: 10 ERR_UPDATE_REFUSED" },
+    { name: "33-on-failure", prints: "released declined (failed): the card was declined" },
   ],
 };
 
@@ -88,6 +97,7 @@ async function install(project: string, release: string): Promise<void> {
   const compilerOptions = {
     isolatedDeclarations: false,
     declaration: false,
+    noEmit: false,
     rootDir: ".",
     outDir: ".",
   };

@@ -1,5 +1,5 @@
 /**
- * Goal: what eb20337d added to a node's files opens in this version, and its client works with a node of this version. Method: a process of
+ * Goal: the encrypted files and backups of a release open in this version, and its client works with a node of this version. Method: a process of
  * the release leaves a saga in the middle, in an encrypted directory, in its backup, and in a directory restored from that backup.
  */
 import { execFile } from "node:child_process";
@@ -47,47 +47,63 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
   }),
 );
 
-async function entryOf(file: string): Promise<string> {
-  return pathToFileURL(join(await buildRelease("eb20337d"), file)).href;
+const COMMITS = ["eb20337d", "19fd193e"];
+
+async function entryOf(commit: string, file: string): Promise<string> {
+  return pathToFileURL(join(await buildRelease(commit), file)).href;
 }
 
-test("an encrypted directory, a backup and a restored directory of eb20337d open with their runs", async () => {
-  const directory = temporaryDirectory();
-  const encryption = { keyFile: join(directory, "keys") };
-  await writeFile(encryption.keyFile, keyFileOf("first-key"));
-  const args = ["--input-type=module", "--eval", WRITE, await entryOf("lib/index.js"), directory];
-  await promisify(execFile)(process.execPath, args);
-  const restoring = { dataDir: join(directory, "from-backup"), encryption };
-  await WorkflowRuntime.restore(join(directory, "backup"), restoring);
+test.each(COMMITS)(
+  "an encrypted directory, a backup and a restored directory of %s open with their runs",
+  async (commit) => {
+    const directory = temporaryDirectory();
+    const encryption = { keyFile: join(directory, "keys") };
+    await writeFile(encryption.keyFile, keyFileOf("first-key"));
+    const args = [
+      "--input-type=module",
+      "--eval",
+      WRITE,
+      await entryOf(commit, "lib/index.js"),
+      directory,
+    ];
+    await promisify(execFile)(process.execPath, args);
+    const restoring = { dataDir: join(directory, "from-backup"), encryption };
+    await WorkflowRuntime.restore(join(directory, "backup"), restoring);
 
-  for (const name of ["encrypted", "restored", "from-backup"]) {
-    const dataDir = join(directory, name);
-    await using runtime = await WorkflowRuntime.open({ dataDir, encryption, workflows: [order] });
-    expect(runtime.cluster.info().held === undefined, name).toBe(name === "encrypted");
-    await runtime.cluster.release();
-    await runtime.getRun("order").cancel();
-    await expect(runtime.getRun("order").waitForCompletion(), name).rejects.toMatchObject({
-      code: "ERR_WORKFLOW_CANCELLED",
-    });
-    expect(effects.splice(0), name).toEqual(["refund of what was charged by the release"]);
-  }
-});
+    for (const name of ["encrypted", "restored", "from-backup"]) {
+      const dataDir = join(directory, name);
+      await using runtime = await WorkflowRuntime.open({ dataDir, encryption, workflows: [order] });
+      expect(runtime.cluster.info().held === undefined, name).toBe(name === "encrypted");
+      await runtime.cluster.release();
+      await runtime.getRun("order").cancel();
+      await expect(runtime.getRun("order").waitForCompletion(), name).rejects.toMatchObject({
+        code: "ERR_WORKFLOW_CANCELLED",
+      });
+      expect(effects.splice(0), name).toEqual(["refund of what was charged by the release"]);
+    }
+  },
+);
 
-test("a client of eb20337d starts, cancels, forks and reads runs on a node of this version", async () => {
-  const released: { connect: typeof connect } = await import(await entryOf("lib/client.js"));
-  const dataDir = temporaryDirectory();
-  await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [order] });
-  await using server = await serve(runtime, { port: 0 });
-  await using client = released.connect({ urls: server.url ?? "", callTimeout: "2m" });
+test.each(COMMITS)(
+  "a client of %s starts, cancels, forks and reads runs on a node of this version",
+  async (commit) => {
+    const released: { connect: typeof connect } = await import(
+      await entryOf(commit, "lib/client.js")
+    );
+    const dataDir = temporaryDirectory();
+    await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [order] });
+    await using server = await serve(runtime, { port: 0 });
+    await using client = released.connect({ urls: server.url ?? "", callTimeout: "2m" });
 
-  const run = await client.startWorkflow("order", undefined, { workflowId: "eu/orders/7" });
-  await expect.poll(async () => (await run.describe()).variables).toEqual({ paid: "charged" });
-  await run.cancel();
-  await expect(run.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_CANCELLED" });
-  expect(effects.splice(0)).toEqual(["refund of what was charged"]);
+    const run = await client.startWorkflow("order", undefined, { workflowId: "eu/orders/7" });
+    await expect.poll(async () => (await run.describe()).variables).toEqual({ paid: "charged" });
+    await run.cancel();
+    await expect(run.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_CANCELLED" });
+    expect(effects.splice(0)).toEqual(["refund of what was charged"]);
 
-  const fork = await run.fork();
-  await fork.signal("ship");
-  expect(await fork.waitForCompletion()).toBe("charged");
-  expect((await client.listRuns({ status: "completed" })).runs).toHaveLength(1);
-});
+    const fork = await run.fork();
+    await fork.signal("ship");
+    expect(await fork.waitForCompletion()).toBe("charged");
+    expect((await client.listRuns({ status: "completed" })).runs).toHaveLength(1);
+  },
+);

@@ -93,7 +93,7 @@ const payout = defineWorkflow({ name: "payout", version: 1 }, async (ctx) => {
   await ctx.step("pay", effect(ctx, "pay"));
 });
 
-// Releases have no types.
+// Releases before 19fd193e have no types.
 registerType?.({
   name: "URLSearchParams",
   is: (value) => value instanceof URLSearchParams,
@@ -190,7 +190,7 @@ void opened.then((runtime) =>
   runtime.registerCommandHandler?.("sender", (_params, step) => step.senderNodeId),
 );
 
-/** Workflows that only the current build can define. */
+/** Workflows that releases before 19fd193e cannot define. */
 async function entities() {
   const [{ update }, { z }] = await Promise.all([import(entry.href), import("zod")]);
   const alert = defineWorkflow({ name: "alert", version: 1 }, async (ctx, failure) =>
@@ -217,9 +217,19 @@ async function entities() {
   return [alert, guarded, guardian, wallet];
 }
 
+let hasEntities = false;
+
 const CALLS = {
   registerEntities: async (runtime) => {
+    if (hasEntities) return;
+    hasEntities = true;
     for (const definition of await entities()) runtime.registerWorkflow(definition);
+  },
+  book: async (runtime, updateId) =>
+    (await runtime.getRun("wallet").startUpdate("book", { input: 1, updateId })).result(),
+  recordHistory: async (runtime, workflowId) => {
+    const testing = await import(pathToFileURL(join(build, exports["./testing"].default)).href);
+    return testing.recordHistory(runtime.getRun(workflowId).history());
   },
   count: (runtime, filter) => runtime.countRuns(filter),
   broadcast: (runtime) => runtime.broadcastCommand({ command: "sender", timeout: "5m" }),

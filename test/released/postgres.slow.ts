@@ -1,11 +1,12 @@
 /**
- * Goal: the PostgreSQL tables of eb20337d keep working, and its nodes share them with this version. Method: three real processes without
+ * Goal: the PostgreSQL tables of a release keep working, and its nodes share them with this version. Method: three real processes without
  * directories, so that each start reads the newest snapshot, as a role without special rights.
  */
 import { WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PostgresServer, query } from "../support/postgres.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster } from "./mixed-cluster.ts";
 import { Transfers } from "./transfers.ts";
 
@@ -14,6 +15,7 @@ const POLL = { interval: 20, timeout: TIMEOUT_MS };
 /** Returns rows if a node that starts now must read a snapshot, and the current leader wrote that. */
 const HAS_OWN_SNAPSHOT = `select from raftwork.cluster join raftwork.snapshot parts on parts.id = snapshot and parts.term = cluster.term
   where (select min(idx) from raftwork.log) > 1`;
+const COMMITS = ["eb20337d", "19fd193e"];
 let server: PostgresServer;
 
 beforeAll(async () => {
@@ -34,40 +36,48 @@ async function untilSnapshot(url: string, transfers: Transfers): Promise<void> {
   while ((await query(url, HAS_OWN_SNAPSHOT)).length === 0);
 }
 
-test("runs that were in the middle when all nodes of eb20337d were killed end with this version", {
-  timeout: TIMEOUT_MS,
-}, async () => {
-  const url = await createDatabase();
-  const cluster = await MixedCluster.open("eb20337d", url);
-  const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry("amber", ...args);
-  await call("start", "order", "order");
-  await call("run", "order", "signal", "next", "parcel", { signalId: "parcel" });
-  await call("start", "owner", "owner");
-  await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(["charge"]);
-  const transfers = await Transfers.start(cluster);
-  await untilSnapshot(url, transfers);
+test.each(IS_FULL ? COMMITS : ["eb20337d"])(
+  "runs that were in the middle when all nodes of %s were killed end with this version",
+  {
+    timeout: TIMEOUT_MS,
+  },
+  async (commit) => {
+    const url = await createDatabase();
+    const cluster = await MixedCluster.open(commit, url);
+    const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry("amber", ...args);
+    await call("start", "order", "order");
+    await call("run", "order", "signal", "next", "parcel", { signalId: "parcel" });
+    await call("start", "owner", "owner");
+    await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(["charge"]);
+    const transfers = await Transfers.start(cluster);
+    await untilSnapshot(url, transfers);
 
-  await cluster.replaceAll();
-  await transfers.progress(1);
-  await transfers.stopAndCheck();
-  await call("run", "owned", "signal", "book", "close", { signalId: "close" });
-  expect(await call("run", "owner", "waitForCompletion")).toEqual([]);
-  await call("run", "order", "signal", "next", "fail", { signalId: "fail" });
-  await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(["charge", "refund"]);
-});
+    await cluster.replaceAll();
+    await transfers.progress(1);
+    await transfers.stopAndCheck();
+    await call("run", "owned", "signal", "book", "close", { signalId: "close" });
+    expect(await call("run", "owner", "waitForCompletion")).toEqual([]);
+    await call("run", "order", "signal", "next", "fail", { signalId: "fail" });
+    await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(["charge", "refund"]);
+  },
+);
 
-test("a cluster of eb20337d upgrades node by node under load, and then has its environment", {
-  timeout: TIMEOUT_MS,
-}, async () => {
-  const url = await createDatabase();
-  const cluster = await MixedCluster.open("eb20337d", url);
-  const transfers = await Transfers.start(cluster);
-  await untilSnapshot(url, transfers);
-  // The rollback follows a stage with an upgraded leader, so the release reads a snapshot of this version.
-  await cluster.upgrade(() => untilSnapshot(url, transfers));
-  await transfers.stopAndCheck();
-  const log = postgresLog({ url, environment: "staging" });
-  await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
-    'found "production"',
-  );
-});
+test.each(COMMITS)(
+  "a cluster of %s upgrades node by node under load, and then has its environment",
+  {
+    timeout: TIMEOUT_MS,
+  },
+  async (commit) => {
+    const url = await createDatabase();
+    const cluster = await MixedCluster.open(commit, url);
+    const transfers = await Transfers.start(cluster);
+    await untilSnapshot(url, transfers);
+    // The rollback follows a stage with an upgraded leader, so the release reads a snapshot of this version.
+    await cluster.upgrade(() => untilSnapshot(url, transfers));
+    await transfers.stopAndCheck();
+    const log = postgresLog({ url, environment: "staging" });
+    await expect(WorkflowRuntime.open({ log, logLevel: "silent" })).rejects.toThrow(
+      'found "production"',
+    );
+  },
+);

@@ -12,6 +12,8 @@ import type {
   ScheduleDescription,
 } from "raftwork";
 import { expect, test } from "vitest";
+import { REPLAY_RULES } from "../../src/model/base/replay-rules.ts";
+import { parseRecording } from "../../src/model/recorded-history.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
@@ -234,6 +236,63 @@ test(
       [...charges, ...refunds],
       [...charges, ...refunds],
     ]);
+    await transfers.stopAndCheck();
+  },
+  TIMEOUT_MS,
+);
+
+/** Starts a run at a node, and returns the version of the replay rules in its history. */
+async function recordedRules(cluster: MixedCluster, nodeId: string, id: string): Promise<unknown> {
+  await cluster.callWithRetry(nodeId, "start", "rules", id);
+  await rulesOf(cluster, id);
+  const [first] = parseRecording(await cluster.callWithRetry(nodeId, "recordHistory", id));
+  return first?.command.type === "RunStart" && first.command.rules;
+}
+
+/** At every node, uses an exclusive handler, metadata and a failure handler. `count` numbers the uses. */
+async function useEntities(cluster: MixedCluster, count: number): Promise<number> {
+  for (const nodeId of NODE_IDS) await cluster.call(nodeId, "registerEntities");
+  await cluster.callWithRetry("amber", "start", "wallet", "wallet");
+  for (const [at, nodeId] of NODE_IDS.entries()) {
+    const call = (...args: [string, ...unknown[]]) => cluster.callWithRetry(nodeId, ...args);
+    const number = count + at + 1;
+    expect(await call("book", `${number}`)).toBe(number);
+    const options = { workflowId: `tenant-${number}`, metadata: { tenant: nodeId } };
+    expect(await call("startWith", "tenant", options)).toEqual(options.metadata);
+    await call("start", "guarded", `guarded-${number}`);
+    await call("run", `guarded-${number}`, "terminate");
+    await expect.poll(() => cluster.effectsOf(`guarded-${number}`), POLL).toEqual(["terminated"]);
+  }
+  return count + NODE_IDS.length;
+}
+
+test(
+  "a cluster of 19fd193e upgrades node by node with entities in flight, and then has the newest rules",
+  async () => {
+    const cluster = await MixedCluster.open("19fd193e");
+    const transfers = await Transfers.start(cluster);
+    await cluster.callWithRetry("amber", "start", "order", "order");
+    let parcels = 1;
+    await addParcels(cluster, ["order"], parcels);
+    let uses = await useEntities(cluster, 0);
+
+    await cluster.upgrade(async ({ isMixed }) => {
+      parcels += 1;
+      uses = await useEntities(cluster, uses);
+      await addParcels(cluster, ["order"], parcels);
+      await transfers.progress(TRANSFERS);
+      if (!isMixed) return;
+      const [upgraded = ""] = cluster.nodesOf("current");
+      expect(await recordedRules(cluster, upgraded, `mixed-${parcels}`)).toBe(2);
+      await checkBackup(cluster);
+    });
+
+    let started = 0;
+    const rulesOfNewRun = () => recordedRules(cluster, "amber", `new-${(started += 1)}`);
+    await expect.poll(rulesOfNewRun, POLL).toBe(REPLAY_RULES);
+    await cluster.callWithRetry("amber", "run", "order", "cancel");
+    const effects = ["charge", "refund"].flatMap((name) => Array<string>(parcels).fill(name));
+    await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(effects);
     await transfers.stopAndCheck();
   },
   TIMEOUT_MS,

@@ -204,15 +204,16 @@ function sagas(kit) {
   ];
 }
 
-/** The refund of the flight ends the run, while that of the hotel is in flight. */
+/** The refund of the flight ends the run, while that of the hotel is in flight. Under rules 2 the run waits for both. */
 function parallelSagas(kit) {
   const book = undoable(kit);
   const leg = async (ctx, name) =>
     ctx.saga(name, async (saga) => {
       const hotelId = ctx.workflowId.replace("flight", "hotel");
       const afterHotel = () => held() ?? kit.called(`${hotelId} undo charge hotel`);
+      const hotel = kit.includes("19fd193e") ? held : untilAborted;
       await book(saga, `reserve ${name}`);
-      await book(saga, `charge ${name}`, { undo: name === "hotel" ? untilAborted : afterHotel });
+      await book(saga, `charge ${name}`, { undo: name === "hotel" ? hotel : afterHotel });
       await saga.sleep(NEVER);
     });
   const legs = ["flight", "hotel"];
@@ -330,9 +331,10 @@ function undoingGraphs(kit) {
   const { graph, node, next, outcome, waits } = graphKit(kit);
   const reserve = node("reserve", (ctx) => outcome(ctx, "charge"), { undo: held });
   const bankIsDown = () => Promise.reject(new kit.raftwork.RetryAfter(1));
-  const untilShipped = (_step, workflowId) => held() ?? kit.called(`${workflowId} ship`);
+  const untilShipped = (_step, workflowId) =>
+    kit.includes("19fd193e") ? held() : (held() ?? kit.called(`${workflowId} ship`));
   return [
-    // The flow node gets its signal while the graph undoes, and still ships.
+    // The flow node gets its signal while the graph undoes, and still ships. Under rules 2 it is cancelled.
     graph("graphUndoes", {
       reserve: node("reserve", (ctx) => outcome(ctx, "charge"), { undo: untilShipped }),
       charge: node("charge", (ctx) => outcome(ctx, "ship", "wait"), { undo: () => {} }),
@@ -495,7 +497,7 @@ export async function resume(runtime, kit) {
   await provokeAll(runtime, kit, "after");
   for (const when of ["before", "after"]) {
     await kit.called(`graphUndoes/${when} undo reserve`);
-    await run(`graphUndoes/${when}`).signal("packed");
+    if (!kit.includes("19fd193e")) await run(`graphUndoes/${when}`).signal("packed");
   }
   // Default forks of the other two are decided by the version that makes them.
   await run("forkAfterRefund/after").fork({ from: "order#0/step:ship#0" });
@@ -514,7 +516,13 @@ export async function resume(runtime, kit) {
   for (const workflowId of ["keepsChild", "queuedAccount/first", ...accounts]) {
     await run(workflowId).signal("go");
   }
-  const withdrawn = accounts.map((id) => run(id).getUpdate("withdraw", "all").result());
+  // Under rules 2 they are refused.
+  const withdrawn = accounts.map((id) =>
+    run(id)
+      .getUpdate("withdraw", "all")
+      .result()
+      .catch((error) => error.code),
+  );
   return { withdrawn: await Promise.all(withdrawn), ...(await endStates(runtime)) };
 }
 

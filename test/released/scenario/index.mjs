@@ -34,7 +34,9 @@ export async function loadScenario(commit, { raftwork, durable }) {
   const called = async (name) => {
     while (!executed.includes(name)) await delay(10, undefined, { ref: false });
   };
-  const kit = { raftwork, durable, define, step, record, called, retention };
+  /** True if the runs are started by this release or a later one. */
+  const includes = (release) => commits.includes(release);
+  const kit = { raftwork, durable, define, step, record, called, includes, retention };
   return {
     workflows: parts.flatMap((part) => part.workflows(kit)),
     /** Options of the process that starts the runs. */
