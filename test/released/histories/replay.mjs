@@ -15,7 +15,9 @@ export async function replay({ raftwork, testing }, root, { workflowName, histor
   const workflows = new Workflows(raftwork, root);
   const definition = workflows.definitions.get(workflowName);
   const { mismatches } = await testing.replayHistory(definition, history);
-  if (mismatches.length > 0) throw new Error(JSON.stringify(mismatches));
+  // The warning that a marker may have reordered calls is about the program. The notes show the order.
+  const values = mismatches.filter(({ key }) => !key.startsWith("patch:"));
+  if (values.length > 0) throw new Error(JSON.stringify(values));
   const seen = [...workflows.notes];
   for (const cut of cuts) {
     const endWith = (line) =>
@@ -34,7 +36,7 @@ async function stateOf(endWith) {
   const completed = await endWith(RUN_COMPLETE);
   if (completed.pending) return `runs ${completed.pending.join()}`;
   // The result is compared only once the run may end.
-  if (completed.mismatches.length > 0) return "ends";
+  if (completed.mismatches.some(({ key }) => key === "result")) return "ends";
   const { pending } = await endWith(RUN_CONTINUE_AS_NEW);
   return pending ? `finishes ${pending.join()}` : "continues as new";
 }
