@@ -239,3 +239,29 @@ describe.each([1, 2, 3, 4])("with a synchronous marker, SEED=%d", (seed) => {
     expect(new Set(branches).size).toBe(2);
   });
 });
+
+test("a worker does not abort its step for a branch that it only guessed", async () => {
+  const aborted: boolean[] = [];
+  const orderOf = (isNew: boolean) =>
+    workflowOf(async (ctx) => {
+      const stop = new AbortController();
+      const upload = async ({ abortSignal }: { abortSignal: AbortSignal }): Promise<void> => {
+        await cluster.sleep("3s");
+        aborted.push(abortSignal.aborted);
+      };
+      const uploaded = ctx.scope("s", (s) => s.step("upload", upload, { runOn: "others" }), {
+        abortSignal: stop.signal,
+      });
+      await ctx.sleep("1s");
+      if (isNew && ctx.isPatched("give-up")) stop.abort();
+      await uploaded;
+    });
+  await using cluster = await TestCluster.open({ workflows: [orderOf(false)], stepGrace: 0 });
+  const leader = await cluster.leader();
+  for (const node of cluster.nodeIds) {
+    if (node !== leader) await cluster.restart(node, { workflows: [orderOf(true)] });
+  }
+  await cluster.sleep("1s");
+  await cluster.runWorkflow("w");
+  expect(aborted).toEqual([false]);
+});
