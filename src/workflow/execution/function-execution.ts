@@ -1,7 +1,7 @@
 /**
- * FunctionExecution tracks a run's function from its start to the end of the run. The run ends when the function has returned or thrown and its
- * handlers have ended, or when a handler fails; in both cases after its clean-up (clean-up.ts). A handler that is cancelled with its run
- * or scope does not count as failed, because the function may have to clean up.
+ * FunctionExecution takes a run's function through the states of run-state.ts. The run ends when the function has returned or thrown and
+ * its handlers have ended, or when a handler fails; in both cases after its clean-up (clean-up.ts). A handler that is cancelled with its
+ * run or scope does not count as failed, because the function may have to clean up.
  *
  * Invariants: the function is called at most once, and the first end counts. Until the end is in the state, a signal may still arrive and
  * call its handler; the run then ends when that handler has.
@@ -11,13 +11,12 @@ import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { Metadata } from "../../api/description.ts";
 import { decodeMetadata } from "../../api/metadata.ts";
 import { withOrderAdvice } from "../../api/parameter-order.ts";
-import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
+import type { CancelledError } from "../../errors/index.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import type { ReplayRules } from "../../model/base/replay-rules.ts";
 import { rulesOf } from "../../model/base/replay-rules.ts";
 import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/commands/command.ts";
 import { isNoHandler } from "../../model/commands/failure-handler.ts";
-import { isInstance } from "../../model/failure.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { RunAttributes } from "./context/attributes.ts";
 import { RunContext } from "./context/run-context.ts";
@@ -26,14 +25,13 @@ import type { RunExecutor } from "./executor.ts";
 import { ForkMemory } from "./fork-memory.ts";
 import {
   type EndingOptions,
-  encodeContinuing,
   encodeEnding,
-  endingAt,
   type FunctionEnd,
   type FunctionEnding,
   isCancellation,
   type RunEndingCommand,
 } from "./run-ending.ts";
+import { chooseEnding, type EndCauses, isOver, NO_CAUSES, type RunState } from "./run-state.ts";
 import type { Scope } from "./scope.ts";
 
 /** Key of the checkpoint by which the leader gives up on handlers that have a saga to undo. No operation has it: signals have names. */
@@ -41,6 +39,8 @@ export const NO_MORE_SIGNALS_KEY = "signal#0";
 
 const NO_LIMITS: HistoryLimits = { historyEventsMax: 0, historyBytesMax: 0 };
 const NO_SEEDS: readonly EarlierSeed[] = [];
+const NOT_STARTED: RunState = { type: "notCalled", causes: null, start: null };
+const RUNNING: RunState = { type: "running", causes: NO_CAUSES };
 
 /** What a run passes on to its steps and to the runs that it starts, if anything. */
 export interface RunMetadata {
@@ -60,7 +60,7 @@ export class FunctionExecution {
   readonly #fn: AnyWorkflowFn;
   readonly #root: Scope;
   #attributes: RunAttributes | null = null;
-  #start: RunStart | null = null;
+  #state: RunState = NOT_STARTED;
   #historyLimits: HistoryLimits = NO_LIMITS;
   #rules = rulesOf(0);
   #storedBytes = 0;
@@ -68,19 +68,6 @@ export class FunctionExecution {
   #scheduledTime: number | null = null;
   #earlierRandom: readonly EarlierSeed[] = NO_SEEDS;
   #keepsIds = false;
-  #isCalled = false;
-  /** How the function ended. */
-  #end: FunctionEnd | null = null;
-  /** The same, if it was encoded in the turn in which it happened. */
-  #encodedEnd: RunEndingCommand | null = null;
-  /** End of a handler that was cancelled with the run. */
-  #cancelledEnd: RunEndingCommand | null = null;
-  /** End of a handler that failed. It ends the run after the clean-up. */
-  #failedEnd: RunEndingCommand | null = null;
-  #ending: FunctionEnding | null = null;
-  #isFinishing = false;
-  #areHandlersAbandoned = false;
-  #isCalledLate = false;
 
   constructor(executor: RunExecutor, { fn, root }: { fn: AnyWorkflowFn; root: Scope }) {
     this.#executor = executor;
@@ -94,22 +81,22 @@ export class FunctionExecution {
 
   /** True once the function has been called. */
   get isCalled(): boolean {
-    return this.#isCalled;
+    return this.#state.causes !== null;
   }
 
   /** True once the function itself has returned or thrown. */
   get hasEnded(): boolean {
-    return this.#end !== null;
+    return this.#causes.end !== null;
   }
 
   /** True while only the clean-up keeps the run from ending. */
   get isCleaningUp(): boolean {
-    return this.#isFinishing && this.#isOver;
+    return this.#state.type === "cleaningUp";
   }
 
   /** True once a handler has been called after the function ended. */
   get isCalledLate(): boolean {
-    return this.#isCalledLate;
+    return this.#causes.handlers !== "awaited";
   }
 
   /** The rules by which the history is replayed. */
@@ -151,18 +138,20 @@ export class FunctionExecution {
 
   /** How the run ends; null while it is running. */
   get ending(): FunctionEnding | null {
-    return this.#ending;
+    return this.#state.type === "ended" ? this.#state.ending : null;
   }
 
   /** Handles a RunStart event. With a start delay or a queue the function is called later, with the input of the last start until then. */
   started(start: RunStart): void {
-    if (this.#start !== null) {
+    if (this.#state.type !== "notCalled") return;
+    const first = this.#state.start;
+    if (first !== null) {
       // A fork keeps its trace, metadata and input: the last one of the original run, or the one that the caller passed.
-      const { input, metadata, trace } = this.#start.forkedFrom === undefined ? start : this.#start;
-      this.#start = { ...this.#start, input, metadata, trace };
+      const { input, metadata, trace } = first.forkedFrom === undefined ? start : first;
+      this.#state = { ...this.#state, start: { ...first, input, metadata, trace } };
       return;
     }
-    this.#start = start;
+    this.#state = { type: "notCalled", causes: null, start };
     const { historyEventsMax = 0, historyBytesMax = 0 } = start;
     this.#historyLimits = { historyEventsMax, historyBytesMax };
     this.#rules = rulesOf(start.rules);
@@ -185,11 +174,10 @@ export class FunctionExecution {
 
   /** @throws {MalformedBytesError} when the input cannot be decoded on this node. */
   call(): void {
-    const start = this.#start;
-    if (start === null || this.#ending !== null) return;
-    this.#start = null;
+    if (this.#state.type !== "notCalled" || this.#state.start === null) return;
+    const { start } = this.#state;
     const input = decodePayload(start.input, "input");
-    this.#isCalled = true;
+    this.#state = RUNNING;
     if (start.trace !== undefined) this.#executor.traced(start.trace);
     const startsNoHandler = start.onFailure !== undefined && isNoHandler(start.onFailure);
     if (start.metadata !== undefined || startsNoHandler) {
@@ -202,8 +190,8 @@ export class FunctionExecution {
 
   /** Ends a run that is cancelled before its function is called. */
   cancelled(error: CancelledError): void {
-    if (this.#isCalled || this.#ending !== null) return;
-    this.#ending = this.#encode({ type: "threw", error });
+    if (this.#state.type !== "notCalled") return;
+    this.#state = { type: "ended", causes: null, ending: this.#encode({ type: "threw", error }) };
   }
 
   /** True if a scope is cancelled although its run is not. Its handlers then get no more messages. */
@@ -217,7 +205,8 @@ export class FunctionExecution {
 
   /** True if no further exclusive handler may start. */
   holdsExclusive(): boolean {
-    if (this.#failedEnd !== null || this.#areHandlersAbandoned) return true;
+    const { failedHandler, handlers } = this.#causes;
+    if (failedHandler !== null || handlers === "abandoned") return true;
     return this.#executor.continuation.defers;
   }
 
@@ -228,49 +217,49 @@ export class FunctionExecution {
 
   /** Called when a handler starts. */
   handlerStarted(): void {
-    if (this.#end === null || this.#failedEnd !== null) return;
-    this.#isCalledLate = true;
-    // An ending caused by a failed handler is final.
-    if (this.#ending?.allSeen === true) this.#ending = null;
+    const { end, failedHandler, handlers } = this.#causes;
+    if (end === null || failedHandler !== null) return;
+    if (handlers === "awaited") this.#record({ handlers: "late" });
+    const hasCleanUp = this.isCleaningUp;
+    if (hasCleanUp ? handlers !== "abandoned" : this.ending?.allSeen === true)
+      this.#state = { type: "waitingForHandlers", causes: this.#causes, hasCleanUp };
   }
 
   /** Returns how the run ends without its handlers. Used when the function has ended and they wait for something that will not come. */
   endWithoutHandlers(): FunctionEnding | null {
-    return this.#end === null ? null : this.#endOf(this.#end);
+    const causes = { ...this.#causes, failedHandler: null };
+    const others = { failedSaga: null, next: this.#executor.continuation.next };
+    return chooseEnding(causes, others, this.#endingOptions());
   }
 
   /** Starts the clean-up although handlers are still waiting. */
   abandonHandlers(): void {
-    this.#areHandlersAbandoned = true;
-    this.#maybeEnd();
+    this.#record({ handlers: "abandoned" });
+    this.#advance();
   }
 
   /** Called when a handler ends. */
   handlerEnded(): void {
-    this.#maybeEnd();
+    this.#advance();
   }
 
   /** Fails the run without waiting for its function or other handlers, unless the handler was cancelled with the run or an enclosing scope. */
   handlerFailed(error: unknown, scope: Scope): void {
-    if (this.#ending !== null || !this.#executor.isActing()) return;
-    const end = this.#encode({ type: "threw", error });
-    if (end.type === "RunFail" && end.kind === "cancelled") {
-      this.#cancelledEnd ??= end;
-      this.#maybeEnd();
-    } else if (scope.cancelledBy !== null && isCancellation(error)) {
-      // The caller of the scope gets the cancellation and may handle it.
-      this.#maybeEnd();
-    } else if (!this.#rules.waitsForCleanUp) this.#ending = end;
-    else {
-      this.#failedEnd ??= end;
-      this.#maybeEnd();
+    if (this.#state.type === "ended" || !this.#executor.isActing()) return;
+    const ending = this.#encode({ type: "threw", error });
+    const causes = this.#causes;
+    if (ending.type === "RunFail" && ending.kind === "cancelled") {
+      this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
+    } else if (scope.cancelledBy === null || !isCancellation(error)) {
+      if (!this.#rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
+      else this.#record({ failedHandler: causes.failedHandler ?? ending });
     }
+    this.#advance();
   }
 
   /** Drops the start and the ending, so that neither takes effect. */
   forget(): void {
-    this.#start = null;
-    this.#ending = null;
+    this.#state = { type: "ended", causes: this.#state.causes, ending: null };
   }
 
   readonly #returned = (result: unknown): void => {
@@ -283,65 +272,67 @@ export class FunctionExecution {
 
   #functionEnded(end: FunctionEnd): void {
     if (!this.#executor.isActing()) return;
-    this.#end = end;
     // An error is encoded as it was thrown. A result is encoded later, because handlers may still add to it.
     const isEncodedNow = end.type === "threw" || !this.#rules.encodesResultLast;
-    if (isEncodedNow && this.#executor.continuation.next === null) {
-      this.#encodedEnd = this.#encode(end);
+    const isContinuing = this.#executor.continuation.next !== null;
+    const encodedEnd = isEncodedNow && !isContinuing ? this.#encode(end) : null;
+    const causes = { ...this.#causes, end, encodedEnd };
+    if (this.#state.type !== "running") this.#record(causes);
+    else this.#state = { type: "waitingForHandlers", causes, hasCleanUp: false };
+    this.#advance();
+  }
+
+  get #causes(): EndCauses {
+    return this.#state.causes ?? NO_CAUSES;
+  }
+
+  /** Adds to the causes, and stays in the same state. */
+  #record(causes: Partial<EndCauses>): void {
+    const state = this.#state;
+    if (state.type === "notCalled" || state.causes === null) return;
+    this.#state = { ...state, causes: { ...state.causes, ...causes } };
+  }
+
+  /** Moves on to the clean-up or the end, if the causes allow it. */
+  #advance(): void {
+    const state = this.#state;
+    if (state.type !== "running" && state.type !== "waitingForHandlers") return;
+    const { causes } = state;
+    if (!isOver(causes, this.#executor.signals.running)) return;
+    if (state.type === "waitingForHandlers" && state.hasCleanUp) {
+      this.#state = { type: "cleaningUp", causes };
+    } else if (this.#executor.isActing()) {
+      if (this.#mayOwe()) void this.#becomeCleaningUp();
+      else this.#becomeEnded();
     }
-    this.#maybeEnd();
-  }
-
-  get #isOver(): boolean {
-    if (this.#failedEnd !== null) return true;
-    return (
-      this.#end !== null && (this.#executor.signals.running === 0 || this.#areHandlersAbandoned)
-    );
-  }
-
-  #maybeEnd(): void {
-    if (this.#ending !== null || this.#isFinishing) return;
-    if (!this.#isOver || !this.#executor.isActing()) return;
-    if (this.#mayOwe()) void this.#finish();
-    else this.#ending = this.#finalEnding();
   }
 
   /** False for most runs, which therefore end in the turn in which their function does. */
   #mayOwe(): boolean {
     const { operations, continuation } = this.#executor;
-    if (!this.#rules.waitsForCleanUp || (continuation.next !== null && this.#failedEnd === null))
-      return false;
+    const isContinuing = continuation.next !== null && this.#causes.failedHandler === null;
+    if (!this.#rules.waitsForCleanUp || isContinuing) return false;
     return !operations.isEmpty || operations.cleanUp !== null || this.#root.cancelledBy !== null;
   }
 
-  async #finish(): Promise<void> {
-    this.#isFinishing = true;
-    await this.#executor.cleanUp.finish(() => this.#isOver);
-    this.#isFinishing = false;
-    // A handler may have been called meanwhile.
-    if (this.#isOver) this.#ending = this.#finalEnding();
+  async #becomeCleaningUp(): Promise<void> {
+    this.#state = { type: "cleaningUp", causes: this.#causes };
+    await this.#executor.cleanUp.finish(() => this.isCleaningUp);
+    this.#cleanUpReturned();
   }
 
-  #finalEnding(): FunctionEnding | null {
-    const end = this.#end;
+  #cleanUpReturned(): void {
+    const state = this.#state;
+    if (state.type === "cleaningUp") this.#becomeEnded();
+    else if (state.type === "waitingForHandlers") this.#state = { ...state, hasCleanUp: false };
+  }
+
+  #becomeEnded(): void {
     const { operations, continuation } = this.#executor;
-    const error = operations.cleanUp?.failure ?? null;
-    const isReported =
-      this.#failedEnd === null && end?.type === "threw" && isInstance(end.error, SagaFailedError);
-    if (error !== null && !isReported && (continuation.next === null || this.#failedEnd !== null)) {
-      return this.#encode({ type: "threw", error });
-    }
-    return this.#failedEnd ?? (end === null ? null : this.#endOf(end));
-  }
-
-  #endOf(end: FunctionEnd): FunctionEnding {
-    const { next } = this.#executor.continuation;
-    if (next !== null) {
-      return { ...encodeContinuing(end, next, this.#endingOptions()), allSeen: true };
-    }
-    const encoded = this.#encodedEnd ?? this.#encode(end);
-    const ending = encoded.type === "RunComplete" ? (this.#cancelledEnd ?? encoded) : encoded;
-    return endingAt(ending, { consumedThrough: this.#executor.consumedThrough, allSeen: true });
+    const causes = this.#causes;
+    const others = { failedSaga: operations.cleanUp?.failure ?? null, next: continuation.next };
+    const ending = chooseEnding(causes, others, this.#endingOptions());
+    this.#state = { type: "ended", causes, ending };
   }
 
   #encode(end: FunctionEnd): RunEndingCommand {

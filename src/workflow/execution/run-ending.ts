@@ -205,7 +205,7 @@ export function endingOf(status: RunStatusName, command: Command): RunEnding {
 // this run, those set aside first; otherwise it might wait forever.
 
 /** Input and version of the next run. */
-interface NextRun {
+export interface NextRun {
   readonly input: unknown;
   readonly version: number;
   readonly validates: boolean;

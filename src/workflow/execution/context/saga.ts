@@ -42,19 +42,17 @@ export interface UndoHooks {
   between(remaining: number, errors: readonly Error[]): void;
 }
 
-/** The compensations of one saga. */
+/** The compensations of one saga. The chain of the sagas around it belongs to its clean-up: SagaCleanUp or EarlierCleanUp. */
 export class SagaRun {
   readonly #name: string;
-  /** The saga around this one. */
-  readonly #outer: SagaRun | null;
   #compensations: Compensation[] = [];
-  #hasCompleted = false;
+  /** The saga that took the compensations over when this one completed. */
+  #heir: SagaRun | null = null;
   /** Null in a run of replay rules 2, whose sagas have a SagaCleanUp. */
   readonly #earlier: EarlierCleanUp | null;
 
   constructor(name: string, outer: SagaRun | null, rules: ReplayRules) {
     this.#name = name;
-    this.#outer = outer;
     this.#earlier = rules.waitsForCleanUp
       ? null
       : new EarlierCleanUp(outer === null ? null : outer.#earlier);
@@ -99,7 +97,7 @@ export class SagaRun {
     const running = run();
     const completed = running.then((result) => {
       for (const compensation of saga.#compensations) this.#record(compensation);
-      saga.#hasCompleted = true;
+      if (this.#earlier === null) saga.#heir = this;
       return result;
     });
     this.#earlier?.trackSaga(running);
@@ -148,8 +146,7 @@ export class SagaRun {
 
   /** A step may succeed after its saga has completed. The saga around that one then compensates it. */
   #record(compensation: Compensation): void {
-    const isPassedOn = this.#hasCompleted && this.#earlier === null;
-    if (isPassedOn && this.#outer !== null) this.#outer.#record(compensation);
+    if (this.#heir !== null) this.#heir.#record(compensation);
     else this.#compensations.push(compensation);
   }
 }
