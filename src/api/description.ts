@@ -124,6 +124,8 @@ export interface RunDescription extends RunSummary {
   readonly forkedTo: ForkedRun | null;
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
+  /** In a fork: keys of the steps from after the failure whose results it keeps, although neither they nor the fork had an `afterFailure`. */
+  readonly keptAfterFailure: readonly string[];
 }
 
 /** One event in the history of a run. */

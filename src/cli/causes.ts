@@ -81,17 +81,18 @@ export async function repairCause(
   action: BulkAnswer["do"],
   flags: ServerFlags &
     OutputFlags &
-    Pick<BulkRequest, "children" | "reason"> & {
+    Pick<BulkRequest, "children" | "afterFailure" | "reason"> & {
       readonly cause: string;
       readonly yes?: boolean | undefined;
     },
+  opened?: ApiClient,
 ): Promise<void> {
-  const { cause, children, reason } = flags;
-  const client = await ApiClient.open(flags);
+  const { cause, children, afterFailure, reason } = flags;
+  const client = opened ?? (await ApiClient.open(flags));
   const confirmed =
     action === "delete" && !flags.yes ? await confirmDelete(client, cause) : undefined;
   let bulk = await client.request<BulkAnswer>("/bulk", {
-    body: { filter: { cause }, do: action, children, reason, confirmed },
+    body: { filter: { cause }, do: action, children, afterFailure, reason, confirmed },
   });
   if (bulk.matched === 0) {
     throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);

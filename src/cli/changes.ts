@@ -1,11 +1,16 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
 import type { ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
-import type { BulkRequest } from "../view/causes.ts";
-import { type ForkPreviewAnswer, previewTexts } from "../view/fork-preview.ts";
+import type { ForkPreviewAnswer } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
 import { repairCause } from "./causes.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import {
+  type ChoiceFlags,
+  chosenAfterFailure,
+  NoAnswerError,
+  previewLines,
+} from "./fork-preview.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printStarted } from "./run.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
@@ -24,9 +29,8 @@ export interface ChangeFlags extends ServerFlags, OutputFlags {
 }
 
 /** Flags of `fork`. */
-export interface ForkFlags extends ChangeFlags {
+export interface ForkFlags extends ChangeFlags, ChoiceFlags {
   readonly children?: ForkRunRequest["children"];
-  readonly from?: string | undefined;
   readonly input?: string | undefined;
   readonly id?: string | undefined;
   readonly signals: boolean;
@@ -54,8 +58,10 @@ export async function change(
   workflowIds: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  const takesCause = what === "retry" || what === "dismiss" || what === "delete";
-  if (takesCause && (await repairedCause(what, workflowIds, flags))) return;
+  if (what === "retry" || what === "dismiss" || what === "delete") {
+    const cause = causeOf(workflowIds, flags);
+    if (cause !== undefined) return repairCause(what, { ...flags, cause, children: undefined });
+  }
   const { run, reason, children, json, quiet } = flags;
   const body = { reason, children };
   await forEach(workflowIds, flags, async (client, workflowId) => {
@@ -79,16 +85,16 @@ async function checkFailed(client: ApiClient, id: string, run: string | undefine
 
 /** Starts ended runs again. @throws {CommandError} */
 export async function rerun(workflowIds: readonly string[], flags: ChangeFlags): Promise<void> {
-  await startEach("rerun", { workflowIds, body: { version: versionOf(flags) } }, flags);
+  const request = { query: { run: flags.run }, body: { version: versionOf(flags) } };
+  await forEach(workflowIds, flags, async (client, id) => {
+    printStarted(await client.request<StartedAnswer>(runPath(id, "rerun"), request), flags);
+  });
 }
 
 /** Forks runs, by default from where they failed. @throws {CommandError} */
 export async function fork(workflowIds: readonly string[], flags: ForkFlags): Promise<void> {
-  if (flags.dryRun && flags.cause !== undefined && workflowIds.length === 0) {
-    await previewCause(flags.cause, flags);
-    return;
-  }
-  if (await repairedCause("fork", workflowIds, flags)) return;
+  const cause = causeOf(workflowIds, flags);
+  if (cause !== undefined) return forkCause(cause, flags);
   const { from, id: workflowId, signals } = flags;
   if (workflowId !== undefined && workflowIds.length > 1) {
     throw new CommandError("--id: expected one run to fork, found several", EXIT.usage);
@@ -103,23 +109,32 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     queued: flags.queued,
     children: flags.children,
   };
-  if (!flags.dryRun) return startEach("fork", { workflowIds, body }, flags);
+  const query = { run: flags.run };
   await forEach(workflowIds, flags, async (client, id) => {
-    const request = { query: { run: flags.run }, body };
-    const preview = await client.request<ForkPreviewAnswer>(
-      runPath(id, "fork", "preview"),
-      request,
-    );
-    writeLines(
-      flags.json ? jsonLines([{ workflowId: id, ...preview }]) : previewLines(id, preview),
-    );
+    const readPreview = (afterFailure = flags.afterFailure): Promise<ForkPreviewAnswer> =>
+      client.request(runPath(id, "fork", "preview"), { query, body: { ...body, afterFailure } });
+    if (flags.dryRun) {
+      const preview = await readPreview();
+      writeLines(
+        flags.json ? jsonLines([{ workflowId: id, ...preview }]) : previewLines(id, preview),
+      );
+      return;
+    }
+    const afterFailure = await chosenAfterFailure(id, readPreview, flags);
+    const request = { query, body: { ...body, afterFailure } };
+    printStarted(await client.request<StartedAnswer>(runPath(id, "fork"), request), flags);
   });
 }
 
-async function previewCause(cause: string, flags: ForkFlags): Promise<void> {
+async function forkCause(cause: string, flags: ForkFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  const body = { cause, children: flags.children };
-  const preview = await client.request<ForkPreviewAnswer>("/forks/preview", { body });
+  const readPreview = (afterFailure = flags.afterFailure): Promise<ForkPreviewAnswer> =>
+    client.request("/forks/preview", { body: { cause, children: flags.children, afterFailure } });
+  if (!flags.dryRun) {
+    const afterFailure = await chosenAfterFailure(`cause ${cause}`, readPreview, flags);
+    return repairCause("fork", { ...flags, cause, afterFailure }, client);
+  }
+  const preview = await readPreview();
   const { runs } = preview;
   if (runs === 0 && !preview.skippedChildren) {
     throw new CommandError(
@@ -131,45 +146,15 @@ async function previewCause(cause: string, flags: ForkFlags): Promise<void> {
   writeLines(flags.json ? jsonLines([preview]) : previewLines(subject, preview));
 }
 
-function previewLines(subject: string, preview: ForkPreviewAnswer): string[] {
-  const { title, steps, notes } = previewTexts(preview);
-  const lines = steps.map((step) => `  ${oneLine(step)}`);
-  return [`${oneLine(subject)}  ${title}`, ...lines, ...notes.map((note) => oneLine(note))];
-}
-
-/** With `--cause`, repairs its runs and returns true. @throws {CommandError} unless there is either a cause or a workflow id. */
-async function repairedCause(
-  action: BulkRequest["do"],
-  workflowIds: readonly string[],
-  { cause, children, ...flags }: ChangeFlags,
-): Promise<boolean> {
-  if ((cause === undefined) === (workflowIds.length === 0)) {
-    const found = cause === undefined ? "neither" : "both";
-    throw new CommandError(`Expected workflow ids or --cause, found ${found}`, EXIT.usage);
-  }
-  if (cause === undefined) return false;
-  await repairCause(action, {
-    ...flags,
-    cause,
-    children: children === true ? undefined : children,
-  });
-  return true;
+/** Returns `--cause`. @throws {CommandError} unless there is either a cause or a workflow id. */
+function causeOf(workflowIds: readonly string[], { cause }: ChangeFlags): string | undefined {
+  if ((cause === undefined) !== (workflowIds.length === 0)) return cause;
+  const found = cause === undefined ? "neither" : "both";
+  throw new CommandError(`Expected workflow ids or --cause, found ${found}`, EXIT.usage);
 }
 
 function versionOf({ workflowVersion }: ChangeFlags): number | undefined {
   return integerArgument(workflowVersion, "--workflow-version", 1);
-}
-
-function startEach(
-  what: "fork" | "rerun",
-  { workflowIds, body }: { readonly workflowIds: readonly string[]; readonly body: object },
-  flags: ChangeFlags,
-): Promise<void> {
-  const query = { run: flags.run };
-  return forEach(workflowIds, flags, async (client, workflowId) => {
-    const path = runPath(workflowId, what);
-    printStarted(await client.request<StartedAnswer>(path, { query, body }), flags);
-  });
 }
 
 async function forEach(
@@ -192,6 +177,7 @@ async function forEach(
       if (flags.json) {
         writeLines(jsonLines([{ workflowId, done: false, error: error.message }]));
       }
+      if (error instanceof NoAnswerError) break;
     }
   }
   const [first] = failures;

@@ -23,6 +23,7 @@ export function addRunCommands(raftwork: Command): void {
   addRun(raftwork);
   addMessages(raftwork);
   addChanges(raftwork);
+  addForks(raftwork);
   addQueues(raftwork);
   addReplay(raftwork);
 }
@@ -309,6 +310,9 @@ function addChanges(raftwork: Command): void {
         await change(what, ids, flags);
       });
   }
+}
+
+function addForks(raftwork: Command): void {
   withRunFlags(
     raftwork.command("fork [id...]").description("resume runs from their failure in new runs"),
   )
@@ -324,11 +328,20 @@ function addChanges(raftwork: Command): void {
         "restart failed children, or resume them from their failure",
       ).choices(["restart", "resume"]),
     )
+    .addOption(
+      new Option(
+        "--after-failure <what>",
+        "keep the results of steps that ran after the failure, or repeat them",
+      )
+        .choices(["keep", "repeat"])
+        .conflicts("from"),
+    )
+    .option("-y, --yes", "do not ask about such steps: keep them, with a warning")
     .option("--queued", "wait in the workflow's queue, within its limits")
     .addOption(
       new Option(
         "--dry-run",
-        "name the completed steps that would run again, and start nothing",
+        "name the steps that would run again or be kept, and start nothing",
       ).conflicts("quiet"),
     )
     .option("-q, --quiet", "print ids only")

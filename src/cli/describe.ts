@@ -4,7 +4,7 @@ import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";
 import { runningSteps } from "../view/running-steps.ts";
-import { briefOf, owedTexts, summarizeStatus } from "../view/status.ts";
+import { briefOf, forkTexts, owedTexts, summarizeStatus } from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -70,7 +70,7 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
     .filter(({ isLibrary }) => !isLibrary)
     .map(({ name, file, line }) => `    at ${file}:${line}${name === "" ? "" : ` (${name})`}`);
   if (origin !== null) lines.push(`  Caused by ${origin.workflowId} run ${origin.runNumber}`);
-  lines.push(...owedTexts(run).map((text) => `  ${text}`));
+  lines.push(...[...forkTexts(run), ...owedTexts(run)].map((text) => `  ${text}`));
   for (const { text, heartbeat } of runningSteps(run.pendingOperations, asOf.time)) {
     lines.push(`  ${text}`, ...(heartbeat === null ? [] : [`    ${heartbeat}`]));
   }

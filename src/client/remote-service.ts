@@ -145,8 +145,9 @@ export class RemoteService implements api.WorkflowService {
       input: request.input === null ? undefined : exactOf(request.input),
       keepSignals: request.keepSignals,
       queued: request.queued,
-      // An older node refuses the field.
+      // An older node refuses these fields.
       children: request.children === "resume" ? request.children : undefined,
+      afterFailure: request.afterFailure,
     };
     return this.#change<http.StartedAnswer>({ ...runCall(target, "fork"), body }, bounds);
   }
@@ -272,6 +273,7 @@ export class RemoteService implements api.WorkflowService {
       // An older node sends none.
       metadata: run.metadata ?? {},
       owedCompensations: run.owedCompensations ?? [],
+      keptAfterFailure: run.keptAfterFailure ?? [],
     };
   }
 

@@ -20,7 +20,7 @@ import type { RunMatch } from "../util/search-text.ts";
 import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
 
 export type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
-export type { ForkPreviewAnswer, RepeatedStep } from "../view/fork-preview.ts";
+export type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../view/fork-preview.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
@@ -151,6 +151,8 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly isEvicted?: true | undefined;
   /** The newest fork of a run that has failed or timed out; absent for all other runs. */
   readonly resumedAs?: ForkedRun | undefined;
+  /** Present on a fork that is blocked with ERR_FORK_MISMATCH: the `from` with which the next fork keeps no later result. */
+  readonly forkFrom?: number | undefined;
 }
 
 /** A child of a run. */
@@ -423,6 +425,8 @@ export interface ForkRunRequest {
   readonly queued?: boolean | undefined;
   /** "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
+  /** Whether the steps after the failure keep their results or run again. Not allowed with `from`. */
+  readonly afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** Response of `POST /runs`, `/runs/{id}/fork` and `/runs/{id}/rerun`: status 201 if a run was started, otherwise 200. */

@@ -16,6 +16,7 @@ import {
 } from "../errors/index.ts";
 import type {
   ExactFailure,
+  ForkRunRequest,
   LeftAnswer,
   ProblemAnswer,
   StartedAnswer,
@@ -223,6 +224,8 @@ export class ServerApp {
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const limitBytes = 2 * node.core.payloadBytesMax + BODY_EXTRA_BYTES;
     const body = route.body === undefined ? {} : await readBody(request, route.body, limitBytes);
+    const { afterFailure } = body as Pick<ForkRunRequest, "afterFailure">;
+    if (afterFailure !== undefined) about.afterFailure = afterFailure;
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
     const callId = key && route.idempotencyKey !== undefined ? requestIdOf(route, path, key) : null;
     const client = key && callId ? node.runtime.forRequest(callId, key) : node.runtime;
@@ -240,7 +243,11 @@ export class ServerApp {
       idempotencyKey: key || null,
       requestId: callId,
       auditRun: (workflowId: string, outcome: string) =>
-        this.#audit(route, { ...context, about: { workflowId } }, { id: auditId, outcome }),
+        this.#audit(
+          route,
+          { ...context, about: { workflowId, ...(afterFailure && { afterFailure }) } },
+          { id: auditId, outcome },
+        ),
     };
     const tracing = activeTracing(node.core.logger);
     const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);
@@ -399,6 +406,7 @@ const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_WORKFLOW_ID_CONFLICT", 409],
   ["ERR_RUN_ENDED", 409],
   ["ERR_RUN_NOT_ENDED", 409],
+  ["ERR_FORK_MISMATCH", 409],
   ["ERR_FORK_REFUSED", 409],
   ["ERR_HISTORY_LIMIT", 409],
   ["ERR_LAST_MEMBER", 409],

@@ -6,6 +6,7 @@ export interface CauseAnswer {
   /** The same on every node. */
   readonly id: string;
   readonly workflowName: string | null;
+  /** With the reason `blocked`, only forks have one: the call at which they found a mismatch. */
   readonly step: string | null;
   readonly reason: LookReason | null;
   /** Name and message of the error, with `…` where the runs differ; null if values are hidden. */
@@ -32,6 +33,8 @@ export interface BulkRequest {
   readonly reason?: string | undefined;
   /** Only for `fork`: "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
+  /** Only for `fork`: whether the steps after the failure keep their results or run again. */
+  readonly afterFailure?: "keep" | "repeat" | undefined;
 }
 
 /** `POST /bulk`, `GET /bulk/{id}` */
@@ -90,7 +93,8 @@ export function causeState({ reason, parents, count }: CauseAnswer): string {
 }
 
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */
-export function repairOf({ reason }: CauseAnswer): "fork" | "retry" | null {
+export function repairOf({ reason, step }: CauseAnswer): "fork" | "retry" | null {
+  if (reason === "blocked" && step !== null) return "fork";
   if (reason === "failed") return "fork";
   return reason === "retrying" || reason === "paused" || reason === "blocked" ? "retry" : null;
 }

@@ -1,6 +1,6 @@
 /** The preview of forks: its type in the HTTP API, and the texts that the page and the CLI share. */
 
-/** A completed step, a child or a call to another run that forks would make again. */
+/** A step, a child or a call to another run in a list of a preview. */
 export interface RepeatedStep {
   readonly workflowName: string;
   /** `step`, `child`, or `send` for any other call to a run. */
@@ -11,12 +11,24 @@ export interface RepeatedStep {
   readonly count: number;
 }
 
-/** What the forks of some runs would do again. */
+/** A compensation that has failed, and that a fork would not retry. */
+export interface OwedStep {
+  readonly workflowId: string;
+  /** The `from` of a fork that retries it. */
+  readonly key: string;
+}
+
+/** What the forks of some runs would do again, and what they would not. */
 export interface ForkPreviewAnswer {
   /** Number of runs that were examined, without their children. */
   readonly runs: number;
-  /** In the order in which they ran. */
+  /** The completed steps that run again, in the order in which they ran. */
   readonly repeated: readonly RepeatedStep[];
+  /** The steps from after the failure that keep their results, and have no `afterFailure` of their own. Older nodes omit this and the next two. */
+  readonly keptAfterFailure?: readonly RepeatedStep[] | undefined;
+  /** The steps that failed or did not end, and run again with a new idempotency key. */
+  readonly newKeys?: readonly RepeatedStep[] | undefined;
+  readonly owed?: readonly OwedStep[] | undefined;
   /** False if a child's history was not found, or there were more runs or names than a preview covers. */
   readonly isComplete: boolean;
   /** Number of runs, children included, whose end has started an `onFailure` workflow. */
@@ -33,18 +45,62 @@ export interface ForkPreviewAnswer {
   readonly refusal: string | null;
 }
 
-/** Returns a heading, one line for each repeated step, and notes on what the lines leave out. */
-export function previewTexts(preview: ForkPreviewAnswer): {
+/** A heading, and one line for each step. */
+export interface PreviewSection {
   readonly title: string;
   readonly steps: readonly string[];
+  /** True if the user should read it before the fork. */
+  readonly isWarning: boolean;
+}
+
+/** What each value of `afterFailure` means, for the person who chooses. */
+export const AFTER_FAILURE_TEXTS = {
+  keep: "They do not run again. Right for the other items of a batch.",
+  repeat: "They run again if the workflow reaches them. Right for steps in catch and finally.",
+} as const;
+
+/** Returns a text such as `order / pay / charge (3 times)`. */
+export function stepText({ workflowName, kind, name, count }: RepeatedStep): string {
+  const what = kind === "step" ? name : `${kind === "child" ? "start of child" : "call"} ${name}`;
+  return `${workflowName} / ${what}${count === 1 ? "" : ` (${count} times)`}`;
+}
+
+function sectionsOf(preview: ForkPreviewAnswer): PreviewSection[] {
+  const { repeated, keptAfterFailure = [], newKeys = [], owed = [], isComplete } = preview;
+  const section = (title: string, steps: string[], isWarning = true): PreviewSection[] =>
+    steps.length > 0 ? [{ title, steps, isWarning }] : [];
+  const warnings = [
+    ...section("Completed steps that would run again:", repeated.map(stepText)),
+    ...section(
+      "Steps that ran after the failure and would not run again:",
+      keptAfterFailure.map(stepText),
+    ),
+    ...section(
+      "Failed compensations that would not be retried:",
+      owed.map(({ workflowId, key }) => `to retry it, fork ${workflowId} from ${key}`),
+    ),
+  ];
+  const renewed = section(
+    "Failed steps that would get a new idempotency key:",
+    newKeys.map(stepText),
+    false,
+  );
+  if (warnings.length > 0) return [...warnings, ...renewed];
+  const none =
+    renewed.length > 0
+      ? "Completed steps keep their results."
+      : "No completed step would run again.";
+  const title = isComplete ? none : "The preview is incomplete.";
+  return [{ title, steps: [], isWarning: false }, ...renewed];
+}
+
+/** Returns at least one section, and notes on what the sections leave out. */
+export function previewTexts(preview: ForkPreviewAnswer): {
+  readonly sections: readonly PreviewSection[];
   readonly notes: readonly string[];
 } {
-  const { runs, repeated, isComplete, failureHandlers, refused, refusal } = preview;
+  const { runs, isComplete, failureHandlers, refused, refusal } = preview;
   const handled = failureHandlers === 1 ? "1 run" : `${failureHandlers} runs`;
-  const steps = repeated.map(({ workflowName, kind, name, count }) => {
-    const what = kind === "step" ? name : `${kind === "child" ? "start of child" : "call"} ${name}`;
-    return `${workflowName} / ${what}${count === 1 ? "" : ` (${count} times)`}`;
-  });
   const undone = `An onFailure workflow was started for ${handled}. A fork keeps the steps that it may have undone.`;
   const { handledChildren, skippedChildren, missingChildren } = preview;
   const note = (count: number, one: string, many: string): string[] =>
@@ -73,7 +129,5 @@ export function previewTexts(preview: ForkPreviewAnswer): {
           `There may be more: a child's history was not found, or the preview has reached its limit after ${runs} ${runs === 1 ? "run" : "runs"}.`,
         ]),
   ];
-  const none = isComplete ? "No completed step would run again." : "The preview is incomplete.";
-  const title = steps.length > 0 ? "Completed steps that would run again:" : none;
-  return { title, steps, notes };
+  return { sections: sectionsOf(preview), notes };
 }

@@ -1,7 +1,7 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
 import type { PendingOperation, RunDescription, RunSummary } from "../api/description.ts";
 import { lengthText, timesText } from "./format.ts";
-import { operationName } from "./operation-name.ts";
+import { operationName, rowName } from "./operation-name.ts";
 
 /** A run needs attention once a step has failed this many times. */
 export const ATTENTION_AFTER_ATTEMPTS = 3;
@@ -95,6 +95,23 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
 }
 
 const OWED_SHOWN_MAX = 10;
+const KEPT_SHOWN_MAX = 10;
+
+function quoted(text: string): string {
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}
+
+/** Returns lines about a fork: the steps that it keeps although no one chose that, and the way out if it is blocked. */
+export function forkTexts(
+  run: Pick<RunDescription, "workflowId" | "keptAfterFailure"> & { forkFrom?: number | undefined },
+): string[] {
+  // An older node sends none.
+  const names = [...new Set(run.keptAfterFailure?.map((key) => rowName(operationName(key))))];
+  const more = names.length > KEPT_SHOWN_MAX ? ` and ${names.length - KEPT_SHOWN_MAX} more` : "";
+  const kept = `Kept from after the failure, and not run again: ${names.slice(0, KEPT_SHOWN_MAX).join(", ")}${more}`;
+  const advice = `To replace this fork: raftwork fork ${quoted(run.workflowId)} --from ${run.forkFrom}`;
+  return [...(names.length > 0 ? [kept] : []), ...(run.forkFrom === undefined ? [] : [advice])];
+}
 
 /** Returns a line for each compensation that a run owes, with what to do about it. */
 export function owedTexts(
@@ -102,7 +119,6 @@ export function owedTexts(
 ): string[] {
   // An older node sends none.
   const owed = run.owedCompensations ?? [];
-  const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
   const name = `${quoted(run.workflowId)} --run ${run.runNumber}`;
   const retry = run.status === "running" ? "Retry it once the run has ended" : "Retry it";
   const lines = owed.slice(0, OWED_SHOWN_MAX).map((key) => {

@@ -426,7 +426,7 @@ export class WorkflowGroup {
       times: this.times,
       client: options.client ?? noClient,
       streams: () => this.calls.streams,
-      childFork: (workflowId) => this.calls.childFork(workflowId),
+      childFork: (...child) => this.calls.childFork(...child),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
       targetRun: (target) => applyLoop.machine.targetRun(target),
       checkSettlement: (...settlement) => this.calls.queries.checkSettlement(...settlement),

@@ -82,7 +82,7 @@ test("the steps that a repair repeats stay inside their box", async () => {
   await shop.runtime.runWorkflow(order, undefined).catch(() => {});
   const page = await open("");
   await page.locator(".cause", { hasText: "pay_file" }).getByText("Resume").click();
-  const step = await page.locator(".fork-preview li").boundingBox();
+  const step = await page.locator(".fork-preview li").last().boundingBox();
   const box = await page.locator(".fork-preview").boundingBox();
   expect(step && box && step.y + step.height <= box.y + box.height).toBe(true);
 });

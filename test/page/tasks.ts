@@ -120,6 +120,7 @@ export function task(
 
 async function tabTo(target: Locator): Promise<void> {
   await target.waitFor();
+  await expect.poll(() => target.isEnabled(), { timeout: 20_000 }).toBe(true);
   for (let tabs = 0; tabs < TABS_MAX; tabs += 1) {
     if (await target.evaluate((element) => element === document.activeElement)) return;
     await target.page().keyboard.press("Tab");

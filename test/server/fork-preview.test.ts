@@ -157,7 +157,9 @@ test("the preview of a cause counts each step once per run, also in children", a
   const repeated = [{ workflowName: "order", kind: "step", name: "pay / charge", count: 3 }];
   const rest = { isComplete: true, failureHandlers: 0, refused: 0, refusal: null };
   const children = { handledChildren: 0, skippedChildren: 0, missingChildren: 0 };
-  expect(body).toEqual({ runs: 3, repeated, ...rest, ...children });
+  const newKeys = [{ ...repeated[0], name: "pay / ship" }];
+  const lists = { repeated, newKeys, keptAfterFailure: [], owed: [] };
+  expect(body).toEqual({ runs: 3, ...lists, ...rest, ...children });
 });
 
 test("a preview says that an onFailure workflow may have undone steps", async () => {

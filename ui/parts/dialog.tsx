@@ -10,6 +10,8 @@ export interface DialogProps {
   /** Label of the submit button. */
   readonly verb: string;
   readonly isDanger?: boolean;
+  /** True while the form cannot be submitted. */
+  readonly isPending?: boolean;
   readonly children: ComponentChildren;
   /** Performs the action. If it throws, the dialog shows the error and stays open. */
   readonly onSubmit: (form: FormData) => Promise<void>;
@@ -17,7 +19,8 @@ export interface DialogProps {
 }
 
 /** Shows the dialog while it is mounted. */
-export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: DialogProps) {
+export function Dialog(props: DialogProps) {
+  const { title, verb, isDanger, isPending = false, children, onSubmit, onClose } = props;
   const ref = useRef<HTMLDialogElement>(null);
   const problem = useSignal<string | null>(null);
   const isBusy = useSignal(false);
@@ -56,7 +59,7 @@ export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: D
           <button
             type="submit"
             class={isDanger === true ? "danger" : "main"}
-            disabled={isBusy.value || !hasQuorum.value}
+            disabled={isPending || isBusy.value || !hasQuorum.value}
           >
             {verb}
           </button>

@@ -77,7 +77,7 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
       )}
       {may("fork") && (
         <button type="button" class="main" onClick={openDialog("fork")}>
-          Resume from failure
+          {run.forkFrom === undefined ? "Resume from failure" : "Fork again"}
         </button>
       )}
       {may("rerun") && (

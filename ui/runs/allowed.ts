@@ -29,9 +29,9 @@ export const RUN_ACTIONS: readonly RunAction[] = [
 
 /** Returns true if the action applies to the run. */
 export function allows(run: RunRow, action: RunAction): boolean {
-  const { status, waitingFor, pendingOperations } = run;
+  const { status, waitingFor, pendingOperations, forkFrom } = run;
   const isPaused = waitingFor === "paused";
-  if (action === "fork") return status === "failed";
+  if (action === "fork") return status === "failed" || forkFrom !== undefined;
   if (action === "dismiss") return run.needsLook === "failed" || run.needsLook === "compensation";
   if (action === "delete") return status !== "running" && isAdmin.value;
   if (action === "rerun") return status !== "running";
@@ -40,5 +40,5 @@ export function allows(run: RunRow, action: RunAction): boolean {
   if (action === "pause") return !isPaused;
   if (action !== "retry") return true;
   const isRetrying = pendingOperations.some(({ attempt }) => attempt > 0);
-  return !isPaused && (waitingFor === "blocked" || isRetrying);
+  return !isPaused && forkFrom === undefined && (waitingFor === "blocked" || isRetrying);
 }

@@ -29,7 +29,7 @@ import {
   reports,
   startBulk,
 } from "./causes.ts";
-import { ForkPreview } from "./fork-preview.tsx";
+import { useForkPreview } from "./fork-preview.tsx";
 
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
 const CAUSES_MAX = 8;
@@ -129,7 +129,7 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
           <button type="button" onClick={() => onAct(action)}>
             {action === "fork" ? "Resume" : "Retry"} {all}
           </button>
-          {action === "fork" && (
+          {reason === "failed" && (
             <More label={`More for ${causePlace(cause)}`}>
               <MenuItem text={`Dismiss ${all}`} onClick={() => onAct("dismiss")} />
               {isAdmin.value && <MenuItem text={`Delete ${all}`} onClick={() => onAct("delete")} />}
@@ -161,9 +161,11 @@ function BulkDialog({
   const cause = shown.value;
   const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
   const isStarted = useSignal(false);
+  const body = { cause: cause.id, children: "resume" } as const;
+  const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
   const submit = async (form: FormData): Promise<void> => {
     try {
-      await startBulk(cause, action, textField(form, "reason"));
+      await startBulk(cause, action, { ...preview.chosen, reason: textField(form, "reason") });
     } catch (error) {
       // If the cause has grown, ask again for its present runs.
       await refresh();
@@ -182,6 +184,7 @@ function BulkDialog({
       title={`${label}?`}
       verb={label}
       isDanger={action === "delete"}
+      isPending={preview.isPending}
       onSubmit={submit}
       onClose={close}
     >
@@ -190,9 +193,7 @@ function BulkDialog({
         {cause.error}
       </p>
       <p>{BULK_TEXTS[action]}</p>
-      {action === "fork" && (
-        <ForkPreview path="/forks/preview" body={{ cause: cause.id, children: "resume" }} />
-      )}
+      {preview.view}
       {action === "dismiss" && <Reason />}
       {action === "delete" && <ConfirmCount count={cause.count} />}
       {action === "fork" && cause.parents > 0 && (

@@ -1,7 +1,7 @@
 /** State of the causes, and of the node's bulk operations. */
 import { computed, signal } from "@preact/signals";
 import type { CausesAnswer } from "../../src/http/answers.ts";
-import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
+import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../src/view/causes.ts";
 import { address } from "../app/address.ts";
 import { errorText, read, send, UnreachableError } from "../app/api.ts";
 import { onChanges } from "../app/live.ts";
@@ -56,9 +56,10 @@ function stored(): Storage | null {
 export async function startBulk(
   { id: cause, count, lastFailedAt }: CauseAnswer,
   action: BulkAnswer["do"],
-  reason: string,
+  { reason, afterFailure }: Pick<BulkRequest, "reason" | "afterFailure">,
 ): Promise<void> {
-  const options = action === "fork" ? { children: "resume" } : { reason: reason || undefined };
+  const options =
+    action === "fork" ? { children: "resume", afterFailure } : { reason: reason || undefined };
   const confirmed =
     action === "delete" || action === "dismiss" ? { count, lastFailedAt } : undefined;
   const body = { filter: { cause }, do: action, confirmed, ...options };

@@ -13,7 +13,7 @@ import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
 import { useSendOnce } from "../parts/send-once.ts";
 import { allows } from "./allowed.ts";
-import { ForkPreview } from "./fork-preview.tsx";
+import { useForkPreview } from "./fork-preview.tsx";
 import { refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
@@ -25,18 +25,22 @@ interface ForkProps {
 }
 
 /** Asks for the options, starts the fork and opens it. */
-export function ForkDialog({ run, event, onClose }: ForkProps) {
+export function ForkDialog({ run: current, event, onClose }: ForkProps) {
+  // The page may move on to a fork of the run, for which the user has not chosen.
+  const run = useSignal(current).value;
   const sendOnce = useSendOnce();
   const isForChild = useSignal(false);
   const origin = event === null ? run.failedBecauseOf : null;
   const child = origin?.isNewest === true && allows(origin, "fork") ? origin : null;
-  const { workflowId, runNumber, workflowName, workflowVersion, status } =
+  const { workflowId, runNumber, workflowName, workflowVersion, status, forkFrom } =
     (isForChild.value && child) || run;
   const versions =
     workflows.value?.workflows
       .find(({ name }) => name === workflowName)
       ?.versions.filter(({ nodeIds }) => nodeIds.length > 0) ?? [];
-  const id = useSignal(status === "running" ? `${workflowId}-fork` : "");
+  // The next fork replaces a blocked one.
+  const needsId = status === "running" && forkFrom === undefined;
+  const id = useSignal(needsId ? `${workflowId}-fork` : "");
   // The preview depends only on whether the id differs, so typing it causes no further requests.
   const isSameId = ["", workflowId].includes(id.value.trim());
   const chosen = useSignal<string | null>(null);
@@ -45,42 +49,45 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
     ...(event === null ? {} : { from: event.index }),
     keepSignals: keepSignals.value,
     children: "resume",
-  };
+  } as const;
+  const preview = useForkPreview({
+    path: runPath(workflowId, "/fork/preview"),
+    run: runNumber,
+    body: { ...choices, workflowId: isSameId ? undefined : "preview" },
+    forkFrom: event === null ? forkFrom : undefined,
+  });
   const submit = async (form: FormData): Promise<void> => {
     const version = Number(form.get("version") ?? workflowVersion);
-    const request = { ...choices, version, workflowId: textField(form, "id") || undefined };
+    const request = {
+      ...choices,
+      ...preview.chosen,
+      version,
+      workflowId: textField(form, "id") || undefined,
+    };
     const path = runPath(workflowId, "/fork");
     const fork = await sendOnce<StartedAnswer>(path, request, { params: { run: runNumber } });
     navigate({ run: fork.workflowId, number: null, at: null });
     await refresh();
   };
+  const { title, verb, text } = textsOf({ workflowId, forkFrom }, event);
   return (
     <Dialog
-      title={
-        event === null ? `Resume ${workflowId} from failure?` : `Fork before "${eventText(event)}"?`
-      }
-      verb={event === null ? "Resume from failure" : "Fork"}
+      title={title}
+      verb={verb}
+      isPending={preview.isPending}
       onSubmit={submit}
       onClose={onClose}
     >
       {child !== null && <ChildFirst parent={run} child={child} isForChild={isForChild} />}
-      <p>
-        {event === null
-          ? "A new run starts with the results of the completed steps. Only steps that failed or were undone run again."
-          : "A new run starts with the results of the steps completed before this event. Only the later steps run again."}
-      </p>
-      <ForkPreview
-        path={runPath(workflowId, "/fork/preview")}
-        run={runNumber}
-        body={{ ...choices, workflowId: isSameId ? undefined : "preview" }}
-      />
+      <p>{text}</p>
+      {preview.view}
       <label>
         Workflow id
-        {status === "running" ? " (required while this run is running)" : " (default: the same)"}
+        {needsId ? " (required while this run is running)" : " (default: the same)"}
         <input
           name="id"
           autocomplete="off"
-          required={status === "running"}
+          required={needsId}
           value={id.value}
           onInput={({ currentTarget }) => (id.value = currentTarget.value)}
         />
@@ -107,6 +114,25 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
       </label>
     </Dialog>
   );
+}
+
+function textsOf(
+  { workflowId, forkFrom }: Pick<RunRow, "workflowId" | "forkFrom">,
+  event: HistoryEventAnswer | null,
+): { title: string; verb: string; text: string } {
+  if (event !== null) {
+    const text =
+      "A new run starts with the results of the steps completed before this event. Only the later steps run again.";
+    return { title: `Fork before "${eventText(event)}"?`, verb: "Fork", text };
+  }
+  if (forkFrom !== undefined) {
+    const text =
+      "This fork is blocked, because a kept result may belong to another call. A new fork replaces it, and may be blocked again if it keeps the same results.";
+    return { title: `Fork ${workflowId} again?`, verb: "Fork again", text };
+  }
+  const text =
+    "A new run starts with the results of the completed steps. Steps that failed or were undone run again.";
+  return { title: `Resume ${workflowId} from failure?`, verb: "Resume from failure", text };
 }
 
 interface ChildFirstProps {

@@ -4,7 +4,7 @@ import type { RunAnswer } from "../../src/http/answers.ts";
 import { tokensText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { runningSteps } from "../../src/view/running-steps.ts";
-import { owedTexts, summarizeStatus } from "../../src/view/status.ts";
+import { forkTexts, owedTexts, summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
@@ -207,7 +207,7 @@ function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
           ({origin.workflowName}){!origin.isNewest && ", which has a newer run"}
         </span>
       )}
-      {owedTexts(open).map((line) => (
+      {[...forkTexts(open), ...owedTexts(open)].map((line) => (
         <div key={line} class="origin">
           {line}
         </div>

@@ -9,7 +9,7 @@ import { textField } from "../parts/fields.ts";
 import { ACTION_LABELS, runsText } from "./action-labels.ts";
 import { RUN_ACTIONS, type RunAction } from "./allowed.ts";
 import { countOf } from "./causes.ts";
-import { ForkPreview } from "./fork-preview.tsx";
+import { useForkPreview } from "./fork-preview.tsx";
 import { feeds } from "./run-list.ts";
 import {
   applicableRuns,
@@ -182,10 +182,13 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
   }));
   const count = runs.length;
   const isDanger = action === "terminate" || action === "delete";
+  const body = { runs, children: "resume" } as const;
+  const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
     // Do not wait for the action: the bar shows its progress.
-    if (action === "fork") void applyToSelected(action, { queued: true, children: "resume" });
+    if (action === "fork")
+      void applyToSelected(action, { queued: true, children: "resume", ...preview.chosen });
     else void applyToSelected(action, reason === "" ? {} : { reason });
     return Promise.resolve();
   };
@@ -194,13 +197,12 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
       title={`${bulkLabel(runsText(count))}?`}
       verb={bulkLabel(runsText(count))}
       isDanger={isDanger}
+      isPending={preview.isPending}
       onSubmit={submit}
       onClose={onClose}
     >
       <p>{text}</p>
-      {action === "fork" && (
-        <ForkPreview path="/forks/preview" body={{ runs, children: "resume" }} />
-      )}
+      {preview.view}
       {isDanger && <ConfirmCount count={count} />}
       {action !== "rerun" && action !== "fork" && action !== "delete" && <Reason />}
     </Dialog>

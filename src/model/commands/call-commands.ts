@@ -15,6 +15,7 @@ import {
   uint32,
   uint64,
 } from "../wire/wire.ts";
+import { AFTER_FAILURE, type AfterFailure } from "./call-facts.ts";
 import type { CallCommand, CallRef, Outcome, RunRef, Terminate } from "./command.ts";
 import { IF_CLOSED, IF_RUNNING } from "./command-choices.ts";
 import {
@@ -121,6 +122,8 @@ export interface ForkInheritance {
   readonly spentLinks: readonly string[];
   /** Whether it forks its failed and terminated children. */
   readonly resumesChildren: boolean;
+  /** The caller's choice, which the forks of those children get too. Needs `LEVELS.forkChecks`. */
+  readonly afterFailure?: AfterFailure | undefined;
   /** Whether it starts only if its source has no other fork with its workflow id. */
   readonly isFirst: boolean;
   /** Key of the last kept effect before the failure; empty for none. Until the function gets there, markers keep their answers. */
@@ -396,9 +399,10 @@ function originToWire({
 }: ForkOrigin): raftwork.ForkOrigin.$Properties {
   // The encoder only reads the arrays.
   const checks = inherited?.checks && checksToWire(inherited.checks);
+  const afterFailure = AFTER_FAILURE.indexOf(inherited?.afterFailure);
   const rest = {
     inherited: (inherited
-      ? { ...inherited, checks }
+      ? { ...inherited, checks, afterFailure }
       : null) as raftwork.ForkInheritance.$Properties | null,
   };
   return { ...origin, ...rest, dice: [...dice], keepsIds: keepsIds === true ? true : null };
@@ -421,6 +425,9 @@ function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkIn
     retracesUntil: wire.retracesUntil ? keyFromWire(wire.retracesUntil, field) : "",
     patched: (wire.patched ?? []).map((key) => keyFromWire(key, field)),
     undone: (wire.undone ?? []).map((path) => text(path, field)),
+    ...(wire.afterFailure
+      ? { afterFailure: choice(AFTER_FAILURE, wire.afterFailure, field) }
+      : null),
     ...(wire.checks ? { checks: checksFromWire(wire.checks) } : null),
   };
 }

@@ -26,7 +26,8 @@ export interface CallFacts {
   readonly afterFailure?: AfterFailure | undefined;
 }
 
-const AFTER_FAILURE = [undefined, "keep", "repeat"] as const;
+/** The values of `afterFailure` by their numbers on the wire. */
+export const AFTER_FAILURE: readonly (AfterFailure | undefined)[] = [undefined, "keep", "repeat"];
 
 /** Encodes the facts. Fields with their usual values take no bytes. */
 export function callFactsToWire(facts: CallFacts): raftwork.CallFacts.$Properties {

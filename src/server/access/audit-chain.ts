@@ -40,6 +40,8 @@ export function macOf(key: KeyObject, line: Readonly<Record<string, unknown>>): 
   const values = HASHED_FIELDS.map((name) => line[name]).map((value) =>
     typeof value === "string" ? Buffer.from(value).toString() : value,
   );
+  // Only a line that has the field hashes it, so that the hashes of all other lines stay valid.
+  if (line["afterFailure"] !== undefined) values.push(line["afterFailure"]);
   return createHmac("sha256", key).update(JSON.stringify(values)).digest("hex");
 }
 

@@ -155,6 +155,7 @@ const rowEntries = {
   isHeld: v.optional(v.literal(true)),
   isEvicted: v.optional(v.literal(true)),
   resumedAs: v.optional(v.object(runName)),
+  forkFrom: v.optional(v.number()),
 };
 
 const runRow: v.GenericSchema<RunRow> = v.object(rowEntries);
@@ -203,6 +204,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
   owedCompensations: v.array(v.string()),
+  keptAfterFailure: v.array(v.string()),
   stack,
   parent: v.nullable(v.object(runName)),
   ancestors: v.array(v.object(runName)),

@@ -94,3 +94,8 @@ export const texts: v.GenericSchema<string | string[] | undefined, readonly stri
       v.transform((input) => [input].flat()),
     ),
   );
+
+/** The option `afterFailure` of forks. */
+export const afterFailure: v.GenericSchema<"keep" | "repeat" | undefined> = v.optional(
+  v.picklist(["keep", "repeat"], "Expected keep or repeat"),
+);

@@ -51,7 +51,10 @@ export class BulkOperations {
     const cause = await call.causes.find(node, body.filter.cause, view.areHidden);
     const runs = cause?.runs ?? [];
     const isSame = ({ request, isOver }: BulkOperation): boolean =>
-      !isOver && request.do === body.do && request.filter.cause === body.filter.cause;
+      !isOver &&
+      request.do === body.do &&
+      request.filter.cause === body.filter.cause &&
+      request.afterFailure === body.afterFailure;
     const known = this.#all.get(id) ?? this.list().find(isSame);
     if (known !== undefined) return known;
     if (cause && body.confirmed) checkConfirmed(cause.answer, body.confirmed);
@@ -122,11 +125,13 @@ export class BulkOperation {
       const { calls, reader } = node.core.group;
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
       const { needsLook, historyLength = 0 } = found ?? {};
-      const { do: action, children, reason } = this.request;
+      const { do: action, children, afterFailure, reason } = this.request;
       const applies =
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
-          : needsLook === "failed" || (needsLook === "compensation" && action === "dismiss");
+          : needsLook === "failed" ||
+            (needsLook === "compensation" && action === "dismiss") ||
+            (action === "fork" && reader.mismatchOf(name) !== null);
       const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
@@ -135,7 +140,7 @@ export class BulkOperation {
       }
       const run = client.runAt(name);
       if (action === "fork") {
-        const fork = await run.fork({ queued: true, children });
+        const fork = await run.fork({ queued: true, children, afterFailure });
         this.#open.add({ ...name, runNumber: fork.runNumber ?? 0, historyLength: 0 });
       } else if (action === "retry") {
         await run.retry();

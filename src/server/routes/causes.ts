@@ -10,7 +10,7 @@ import { runPosition } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { BulkAnswer, BulkRequest } from "../../view/causes.ts";
 import { asOf as asOfSchema } from "../base/answer-schemas.ts";
-import { consistency } from "../base/query-schemas.ts";
+import { afterFailure, consistency } from "../base/query-schemas.ts";
 import { firstOf, type ListedName } from "../stats/causes.ts";
 import type { BulkOperation } from "./bulk-operations.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
@@ -35,10 +35,15 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
     ),
     reason: v.optional(v.string()),
     children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+    afterFailure,
   }),
   v.check(
     (body) => body.do === "fork" || body.children === undefined,
     "Expected children only with fork",
+  ),
+  v.check(
+    (body) => body.do === "fork" || body.afterFailure === undefined,
+    "Expected afterFailure only with fork",
   ),
   v.check(
     (body) => body.do === "dismiss" || body.reason === undefined,

@@ -1,5 +1,5 @@
 /**
- * Previews of forks: the completed steps that would run again, in the runs and in their children.
+ * Previews of forks: the steps that would run again or be kept, in the runs and in their children.
  * A preview uses the plan of the real fork, and changes nothing.
  */
 import * as v from "valibot";
@@ -10,9 +10,9 @@ import type { RunView } from "../../machine/machine.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
 import { isChildKey } from "../../model/base/operation-key.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
-import type { ForkPreviewAnswer, RepeatedStep } from "../../view/fork-preview.ts";
+import type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../../view/fork-preview.ts";
 import { operationName, rowName } from "../../view/operation-name.ts";
-import { runSelection } from "../base/query-schemas.ts";
+import { afterFailure, runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { answeringParent } from "./bulk-operations.ts";
 import { causeId, checkCauseVisible } from "./causes.ts";
@@ -21,7 +21,7 @@ import { forkBody } from "./run-changes.ts";
 import { Children, parentOf } from "./run-family.ts";
 import { targetOf } from "./run-reads.ts";
 
-/** A preview reads at most this many histories, and lists at most this many names. */
+/** A preview reads at most this many histories, and each of its lists has at most this many names. */
 const RUNS_MAX = 1000;
 const NAMES_MAX = 100;
 const DEFAULT_FORK: ForkRequest = {
@@ -50,13 +50,19 @@ const NO_COUNTS = {
   refusal: null as string | null,
 };
 
+const steps = v.pipe(
+  v.array(
+    v.object({ workflowName: v.string(), kind: v.string(), name: v.string(), count: v.number() }),
+  ),
+  v.readonly(),
+);
 const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
   runs: v.number(),
-  repeated: v.pipe(
-    v.array(
-      v.object({ workflowName: v.string(), kind: v.string(), name: v.string(), count: v.number() }),
-    ),
-    v.readonly(),
+  repeated: steps,
+  keptAfterFailure: v.optional(steps),
+  newKeys: v.optional(steps),
+  owed: v.optional(
+    v.pipe(v.array(v.object({ workflowId: v.string(), key: v.string() })), v.readonly()),
   ),
   isComplete: v.boolean(),
   failureHandlers: v.number(),
@@ -75,6 +81,7 @@ const manyBody = v.pipe(
     cause: v.optional(causeId),
     runs: v.optional(v.array(runName)),
     children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+    afterFailure,
   }),
   v.check(
     ({ cause, runs }) => (cause === undefined) !== (runs === undefined),
@@ -88,7 +95,8 @@ export const forkPreviewRoutes: readonly Route[] = [
     method: "POST",
     path: "/runs/{id}/fork/preview",
     role: "read",
-    summary: "Names the completed steps that a fork would run again, and starts nothing",
+    summary:
+      "Names the steps that a fork would run again or keep from after the failure, and starts nothing",
     query: runSelection,
     body: forkBody,
     answers: { 200: previewAnswer },
@@ -113,7 +121,7 @@ export const forkPreviewRoutes: readonly Route[] = [
     answers: { 200: previewAnswer },
     handle: async (call) => {
       const { node, view, abortSignal } = call;
-      const { cause, runs: listed = [], children = "restart" } = call.body;
+      const { cause, runs: listed = [], children = "restart", afterFailure } = call.body;
       if (cause !== undefined) checkCauseVisible(call, cause);
       for (const { workflowId } of listed) assertWellFormed(workflowId, "runs: workflowId");
       const names =
@@ -127,7 +135,7 @@ export const forkPreviewRoutes: readonly Route[] = [
         await node.pause();
         abortSignal.throwIfAborted();
         const status = reader.findRun(name.workflowId, name.runNumber)?.status;
-        if (cause !== undefined && status !== "failed") continue;
+        if (cause !== undefined && status !== "failed" && !reader.mismatchOf(name)) continue;
         const parentId = answeringParent(node, name, ids);
         const handled = parentId === undefined || ids.has(parentId) ? 0 : 1;
         if (cause !== undefined && parentId !== undefined) {
@@ -137,21 +145,28 @@ export const forkPreviewRoutes: readonly Route[] = [
         if (!preview.hasCapacity()) break;
         counts.runs += 1;
         counts.handledChildren += handled;
-        await preview.add(name, { ...DEFAULT_FORK, children }).catch((error: unknown) => {
-          if (!(error instanceof RaftworkError) || error.retryable) throw error;
-          counts.refused += 1;
-          counts.refusal ??= view.areHidden ? error.code : error.message;
-        });
+        await preview
+          .add(name, { ...DEFAULT_FORK, children, afterFailure })
+          .catch((error: unknown) => {
+            if (!(error instanceof RaftworkError) || error.retryable) throw error;
+            counts.refused += 1;
+            counts.refusal ??= view.areHidden ? error.code : error.message;
+          });
       }
       return { status: 200, body: { ...counts, ...preview.found() } };
     },
   }),
 ];
 
-/** Collects what forks would repeat. */
+type StepCounts = Map<string, RepeatedStep>;
+
+/** Collects what forks would repeat and keep. */
 class Preview {
   readonly #node: ServedNode;
-  readonly #repeated = new Map<string, RepeatedStep>();
+  readonly #repeated: StepCounts = new Map();
+  readonly #kept: StepCounts = new Map();
+  readonly #newKeys: StepCounts = new Map();
+  readonly #owed: OwedStep[] = [];
   /** A child may be listed beside its parent, and is forked once. */
   readonly #visited = new Set<string>();
   #isComplete = true;
@@ -161,12 +176,15 @@ class Preview {
     this.#node = node;
   }
 
-  found(): Pick<
-    ForkPreviewAnswer,
-    "repeated" | "isComplete" | "failureHandlers" | "missingChildren"
-  > {
-    const repeated = [...this.#repeated.values()];
-    return { repeated, isComplete: this.#isComplete, ...this.#counts };
+  found(): Omit<ForkPreviewAnswer, keyof typeof NO_COUNTS> {
+    return {
+      repeated: [...this.#repeated.values()],
+      keptAfterFailure: [...this.#kept.values()],
+      newKeys: [...this.#newKeys.values()],
+      owed: this.#owed.slice(0, NAMES_MAX),
+      isComplete: this.#isComplete && this.#owed.length <= NAMES_MAX,
+      ...this.#counts,
+    };
   }
 
   /** Call it before each run. False means that the run is left out, so the preview is incomplete. */
@@ -185,9 +203,13 @@ class Preview {
     this.#visited.add(id);
     const run = reader.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    const { repeated, openChildren, isHandled } = await calls.previewFork(run, request);
+    const plan = await calls.previewFork(run, request);
+    const { repeated, openChildren, isHandled } = plan;
     if (isHandled && request.from !== 0) this.#counts.failureHandlers += 1;
-    for (const key of repeated) this.#count(run, key);
+    for (const key of repeated) this.#count(this.#repeated, run, key);
+    for (const key of plan.afterFailure) this.#count(this.#kept, run, key);
+    for (const key of plan.newKeys) this.#count(this.#newKeys, run, key);
+    for (const key of plan.owed) this.#owed.push({ workflowId, key });
     const restarted = new Set(repeated.filter(isChildKey));
     if (restarted.size + openChildren.length === 0) return;
     const family = new Children(node);
@@ -209,9 +231,9 @@ class Preview {
       if (restarted.has(key)) await this.#addRestart(newest, family.firstRunNumber(key));
       else if (request.children === "resume") {
         if (status !== "running" && status !== "completed")
-          await this.#addChild(newest, DEFAULT_FORK);
+          await this.#addChild(newest, { ...DEFAULT_FORK, afterFailure: plan.forChildren });
       } else if (status === "terminated" || status === "cancelled") {
-        this.#count(run, key);
+        this.#count(this.#repeated, run, key);
         await this.#addRestart(newest, family.firstRunNumber(key));
       }
     }
@@ -240,12 +262,12 @@ class Preview {
     });
   }
 
-  #count({ workflowName }: RunView, key: string): void {
+  #count(counts: StepCounts, { workflowName }: RunView, key: string): void {
     const operation = operationName(key);
     const step = { workflowName, kind: operation.kind, name: rowName(operation) };
     const id = JSON.stringify(step);
-    const count = (this.#repeated.get(id)?.count ?? 0) + 1;
-    if (count === 1 && this.#repeated.size === NAMES_MAX) this.#isComplete = false;
-    else this.#repeated.set(id, { ...step, count });
+    const count = (counts.get(id)?.count ?? 0) + 1;
+    if (count === 1 && counts.size === NAMES_MAX) this.#isComplete = false;
+    else counts.set(id, { ...step, count });
   }
 }

@@ -17,8 +17,8 @@ export interface RequestContext {
   readonly request: Request;
   readonly env: RequestBindings;
   readonly caller: Caller;
-  /** The affected run or node, once known; for the audit log. */
-  readonly about: { workflowId: string | null; nodeId?: string };
+  /** The affected run or node, once known, and the choice of a fork; for the audit log. */
+  readonly about: { workflowId: string | null; nodeId?: string; afterFailure?: string };
 }
 
 /** Dependencies shared by all routes. */

@@ -17,7 +17,7 @@ import type {
 import { RequestRefusedError } from "../../http/errors.ts";
 import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
 import { messageAnswer, startedAnswer, value } from "../base/answer-schemas.ts";
-import { consistency, runSelection as query, wait } from "../base/query-schemas.ts";
+import { afterFailure, consistency, runSelection as query, wait } from "../base/query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
 import { type RunSelection, targetOf } from "./run-reads.ts";
 
@@ -61,6 +61,7 @@ export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject
   keepSignals: v.optional(v.boolean()),
   queued: v.optional(v.boolean()),
   children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+  afterFailure,
 });
 
 type RunCall<Body> = RouteCall<RunSelection, Body>;

@@ -253,7 +253,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
   const owed =
     reason === "compensation" ? core.group.reader.findRun(workflowId, runNumber)?.owed : [];
-  const key = isOfStep ? worst.key : owed?.[0];
+  const key = isOfStep ? worst.key : (owed?.[0] ?? core.group.reader.mismatchOf(run)?.key);
   return {
     workflowId,
     runNumber,

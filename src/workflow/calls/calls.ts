@@ -169,13 +169,18 @@ export class GroupCalls implements WorkflowService {
   }
 
   /** Returns what a fork would do again. */
-  previewFork(run: RunView, request: ForkRequest): Promise<ForkRepeats> {
+  async previewFork(run: RunView, request: ForkRequest): Promise<ForkRepeats> {
+    // This node knows that a fork is blocked once it has replayed it.
+    if (run.status === "running") await this.#options.engine.runStatus.inspect(run);
     return previewFork(run, request, this.#options);
   }
 
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
-  childFork(workflowId: string): Promise<RunFork | null> {
-    return childFork(workflowId, this.#options);
+  childFork(
+    workflowId: string,
+    afterFailure: ForkRequest["afterFailure"],
+  ): Promise<RunFork | null> {
+    return childFork(workflowId, afterFailure, this.#options);
   }
 
   signal(target: RunTarget, request: SignalRequest, bounds: CallBounds): Promise<void> {
@@ -337,7 +342,14 @@ export class GroupCalls implements WorkflowService {
 
   async retry(target: RunTarget, bounds: CallBounds): Promise<void> {
     await this.#caughtUp(bounds);
-    if (!this.#options.engine.retry(this.#find(target))) return;
+    const { engine, reader } = this.#options;
+    const run = this.#find(target);
+    const wasBlockedFork = reader.mismatchOf(run) !== null;
+    const hasSteps = engine.retry(run);
+    if (wasBlockedFork) await engine.runStatus.inspect(run);
+    const mismatch = reader.mismatchOf(run);
+    if (mismatch !== null) throw mismatch;
+    if (!hasSteps) return;
     const requestId = this.#requestId(bounds);
     await this.#control(
       { type: "Resume", ...target, requestId, reason: "", onlySteps: true },

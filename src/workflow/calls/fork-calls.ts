@@ -164,6 +164,8 @@ export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailu
   readonly repeated: readonly string[];
   /** True if the end of the run has started an `onFailure` workflow. */
   readonly isHandled: boolean;
+  /** The choice that the forks of its children get. */
+  readonly forChildren: ForkRequest["afterFailure"];
 }
 
 /** Plans a fork and starts nothing. @throws {ForkRefusedError} @throws {WorkflowAlreadyStartedError} */
@@ -202,7 +204,9 @@ export async function previewFork(
   const newKeys = [...tried].filter((key) => !ended.has(key) && isNew(key));
   const owed = owedCompensations(taken).flatMap(({ key }) => (ended.has(key) ? [key] : []));
   const { openChildren, afterFailure } = plan;
-  return { repeated, openChildren, afterFailure, newKeys, owed, isHandled };
+  const isPassedOn = levelOfAll(options.applyLoop.machine.members().members) >= LEVELS.forkChecks;
+  const forChildren = isPassedOn ? request.afterFailure : undefined;
+  return { repeated, openChildren, afterFailure, newKeys, owed, isHandled, forChildren };
 }
 
 /**
@@ -211,11 +215,12 @@ export async function previewFork(
  */
 export async function childFork(
   workflowId: string,
+  afterFailure: ForkRequest["afterFailure"],
   options: PrepareOptions,
 ): Promise<RunFork | null> {
   const run = options.applyLoop.machine.findRun(workflowId);
   if (run === undefined || run.status === "running" || run.status === "completed") return null;
-  const same = { from: null, workflowId, workflowVersion: null, input: null };
+  const same = { from: null, workflowId, workflowVersion: null, input: null, afterFailure };
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
   const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
   const level = levelOfAll(options.applyLoop.machine.members().members);
@@ -382,7 +387,12 @@ function forkAt(
   const isGuessed = rulesOf(start.rules).recordsCalls !== rulesOf(command.start.rules).recordsCalls;
   if (knownLevel >= LEVELS.forkChecks && !isGuessed)
     return { ...command, start: { ...start, forkedFrom } };
-  const inherited = forkedFrom.inherited && { ...forkedFrom.inherited, checks: undefined };
+  const choice = knownLevel < LEVELS.forkChecks && { afterFailure: undefined };
+  const inherited = forkedFrom.inherited && {
+    ...forkedFrom.inherited,
+    ...choice,
+    checks: undefined,
+  };
   if (knownLevel >= LEVELS.forkInheritance || needsInheritance)
     return { ...command, start: { ...start, forkedFrom: { ...forkedFrom, inherited } } };
   const plain = { ...forkedFrom, inherited: undefined };
@@ -439,6 +449,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
       : [],
     checks: plan.checks,
     resumesChildren: request.children === "resume",
+    afterFailure: request.children === "resume" ? request.afterFailure : undefined,
     isFirst: isDefault && request.workflowId === run.workflowId && run.forkedTo === undefined,
     retracesUntil: plan.retracesUntil ?? (isDefault ? (before?.retracesUntil ?? "") : ""),
     undone: [...new Set([...(before?.undone ?? []), ...plan.undone])].filter((path) =>

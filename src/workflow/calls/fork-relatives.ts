@@ -1,14 +1,9 @@
 /** What a fork must know of other runs: the earlier forks of its source, the runs above it, and the forks of its children. */
 
 import type { ForkRequest } from "../../api/service.ts";
-import {
-  ForkMismatchError,
-  ForkRefusedError,
-  WorkflowAlreadyStartedError,
-} from "../../errors/index.ts";
+import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { ForkOrigin } from "../../model/commands/command.ts";
-import { isInstance } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
@@ -21,8 +16,9 @@ interface RelativesOptions {
 
 /** Returns a fork that is blocked by a mismatch as the next fork sees it, which terminates it. Any other run is returned as it is. */
 export function asReplaced(run: RunView, { reader }: RelativesOptions): RunView {
-  const error = run.status === "running" ? reader.blockedBy(run) : null;
-  return isInstance(error, ForkMismatchError) ? { ...run, status: "terminated" } : run;
+  return run.status === "running" && reader.mismatchOf(run)
+    ? { ...run, status: "terminated" }
+    : run;
 }
 
 /** Number of runs above a child whose forks its own fork considers. */

@@ -7,7 +7,7 @@ import type { LookCounts, PendingOperation, RunSummary } from "../../api/descrip
 import { historyEvent, originOfFork } from "../../api/history-view.ts";
 import { decodeMetadata } from "../../api/metadata.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
-import { WorkflowNotFoundError } from "../../errors/index.ts";
+import { ForkMismatchError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
@@ -22,6 +22,8 @@ import {
   type QueueEntry,
   START_KEY,
 } from "../../model/commands/command.ts";
+import { undecidedKeys } from "../../model/commands/fork-checks.ts";
+import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import {
   type ListingScan,
@@ -108,6 +110,12 @@ export class RunReader {
   /** Returns why a run is blocked on this node; null if it is not. */
   blockedBy(run: RunName): Error | null {
     return this.#options.runStatus.blockingError(run);
+  }
+
+  /** Returns the error of a fork that a mismatch blocks on this node; null for any other run. */
+  mismatchOf(run: RunName): ForkMismatchError | null {
+    const error = this.blockedBy(run);
+    return isInstance(error, ForkMismatchError) ? error : null;
   }
 
   /** Returns one event of a run; undefined if it has been deleted. */
@@ -197,6 +205,7 @@ export class RunReader {
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
       owedCompensations: run.owed ?? [],
+      keptAfterFailure: undecidedKeys(initial?.forkedFrom?.inherited?.checks),
     };
   }
 

@@ -8,6 +8,7 @@
 import { hasUnadopted, isResumeCancelled, isUnadopted } from "../../machine/adoption.ts";
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/commands/command.ts";
 import type { ChildRecord } from "../../model/commands/run-links.ts";
 import { childCancelId } from "../execution/context/send-ids.ts";
@@ -94,16 +95,16 @@ export class ChildAdoptions {
     const command = { type: "ChildAdopt", ...refOf(slot), key, child, restart } as const;
     if (this.#owner.term !== term) return;
     if (fork?.inherited.resumesChildren !== true) this.#propose(slot, command);
-    else if (!isCancelled) await this.#resume(slot, command);
+    else if (!isCancelled) await this.#resume(slot, command, fork.inherited.afterFailure);
     else if (slot.run.cancelRequested) this.#propose(slot, { ...command, resume: { fork: null } });
     else this.#propose(slot, command);
   }
 
   /** Proposes an adoption with a fork of the child as it is now. If that is refused, the parent gets the child's end. */
-  async #resume(slot: RunSlot, command: ChildAdopt): Promise<void> {
+  async #resume(slot: RunSlot, command: ChildAdopt, afterFailure?: AfterFailure): Promise<void> {
     const { term, logger } = this.#owner;
     const { workflowId } = command.child;
-    const resumed = await this.#options.childFork(workflowId).then(
+    const resumed = await this.#options.childFork(workflowId, afterFailure).then(
       (fork) => ({ resume: { fork } }),
       (error: unknown) => {
         logger.warn({ workflowId, err: error }, "the fork of its parent cannot resume this child");

@@ -22,6 +22,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
+import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import { type Command, encodeCommand, type RunFork } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
@@ -534,7 +535,7 @@ export interface DispatcherOptions extends StepCalls {
   readonly checkSettlement: SendOwner["checkSettlement"];
   readonly runs: ActiveRunSource;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
-  readonly childFork: (workflowId: string) => Promise<RunFork | null>;
+  readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;
   /** Returns the slot of the active run whose timer is due. */
   readonly slotOf: (timer: Timer) => RunSlot | undefined;
   /** Hydrates a run, if it is still active. */
