@@ -58,6 +58,10 @@ const RULE_VERSIONS = {
   recordsCalls: 3,
   /** Every leader records the start of a compensation, so a marker that is added later can tell whether a saga is being undone. */
   recordsCompensationStarts: 3,
+  /** An update that came with a start is refused if the function has no handler for it, like any other. Its caller would wait forever. */
+  refusesUnknownUpdates: 3,
+  /** An exclusive handler whose scope ends still gets the messages that were waiting for it. They would be lost. */
+  drainsEndedScopes: 3,
 } as const;
 
 /** The rules of one version, by name. */

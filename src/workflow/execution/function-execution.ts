@@ -204,10 +204,12 @@ export class FunctionExecution {
   }
 
   /** True if no further exclusive handler may start. */
-  holdsExclusive(): boolean {
+  holdsExclusive(isOfEndedScope = false): boolean {
     const { failedHandler, handlers } = this.#causes;
     if (failedHandler !== null || handlers === "abandoned") return true;
-    return this.#executor.continuation.defers;
+    const { continuation: next } = this.#executor;
+    // The next run may not have that handler. But an entity whose history is large has no room to handle its backlog first.
+    return next.defers && (!isOfEndedScope || (next.isSuggested && !next.isAutomatic));
   }
 
   /** Called when signals that were held back may go to their waits. */

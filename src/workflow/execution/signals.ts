@@ -66,7 +66,7 @@ export interface SignalsOwner {
   /** True if the handlers of a scope get no more messages, although it has not ended. */
   isCutOff?(scope: Scope): boolean;
   /** True if no further exclusive handler may start, because the run fails or continues as new. */
-  holdsExclusive?(): boolean;
+  holdsExclusive?(isOfEndedScope?: boolean): boolean;
   /** Called when signals that were held back may go to their waits. */
   verdictConsumed?(): void;
   handlerStarted(): void;
@@ -82,6 +82,8 @@ interface Mailbox {
   buffered: ReceivedSignal[];
   waits: Operation[];
   handler: SignalHandler | null;
+  /** Set if the mailbox has only the messages that waited when its handler's scope ended. Keeps that scope in its parent until it is empty. */
+  readonly keeper?: Scope;
 }
 
 /** The signals of one run on this node. */
@@ -152,6 +154,13 @@ export class Signals {
     } else if (!this.#deliverToHandler(box, update)) box.buffered.push(copyForBuffer(update));
   }
 
+  /** Passes the oldest buffered update of a name to a handler that is not registered. */
+  passUpdate(name: string, handler: SignalHandler): void {
+    const box = this.#box(name, "update");
+    const update = box.buffered.shift();
+    if (update !== undefined) this.#start(box, handler, update);
+  }
+
   /** Returns the handler of a name; null if there is none. */
   handlerOf(name: string, kind: MessageKind): SignalHandler | null {
     const box = this.#boxes.get(keyOf(name, kind));
@@ -162,7 +171,7 @@ export class Signals {
   handled(kind: MessageKind): string[] {
     const boxes = [...this.#boxes.values()].filter((box) => box.kind === kind);
     return boxes
-      .filter((box) => this.#handlerOf(box) !== null)
+      .filter((box) => box.keeper === undefined && this.#handlerOf(box) !== null)
       .map(({ name }) => name)
       .toSorted();
   }
@@ -253,11 +262,17 @@ export class Signals {
     if (box.buffered.length > 0) void this.#deliverBuffered(box, handler);
   }
 
-  /** Removes the handlers of a scope. Their signals are buffered again. */
+  /** Removes the handlers of a scope. Their later signals are buffered again. */
   scopeEnded(scope: Scope): void {
     if (this.#handlers === 0) return;
     for (const box of this.#boxes.values()) {
-      if (box.handler?.scope !== scope) continue;
+      if (box.handler?.scope !== scope || box.keeper !== undefined) continue;
+      const [first] = box.buffered;
+      if (first !== undefined && box.handler.isExclusive && this.#drains) {
+        const keeper = scope.open({ segment: `#${first.place}`, isShielded: false });
+        this.#boxes.set(`\u0001${keeper.path}`, { ...box, waits: [], keeper });
+        box.buffered = [];
+      }
       box.handler = null;
       this.#handlers -= 1;
     }
@@ -306,13 +321,27 @@ export class Signals {
     this.verdict = null;
   }
 
+  get #drains(): boolean {
+    return this.#owner.rules?.drainsEndedScopes === true && this.#owner.holdsExclusive?.() !== true;
+  }
+
   /** Removes the handler of a mailbox if its scope is cut off. */
   #handlerOf(box: Mailbox): SignalHandler | null {
     if (box.handler !== null && this.#owner.isCutOff?.(box.handler.scope) === true) {
       box.handler = null;
-      this.#handlers -= 1;
+      if (box.keeper === undefined) this.#handlers -= 1;
+      else this.#dissolve(box, box.keeper);
     }
     return box.handler;
+  }
+
+  /** Removes the mailbox of an ended scope. Messages that are left go to the next handler of their name. */
+  #dissolve({ name, kind, buffered }: Mailbox, keeper: Scope): void {
+    const box = this.#box(name, kind);
+    box.buffered = [...buffered, ...box.buffered].toSorted((one, other) => one.place - other.place);
+    this.#boxes.delete(`\u0001${keeper.path}`);
+    keeper.end();
+    if (buffered.length > 0 && box.handler !== null) void this.#deliverBuffered(box, box.handler);
   }
 
   #box(name: string, kind: MessageKind = "signal"): Mailbox {
@@ -336,7 +365,7 @@ export class Signals {
     return this.#oldest((box) => {
       const handler = this.#handlerOf(box);
       if (handler?.isExclusive !== true) return handler !== null;
-      return !this.isLocked && this.#owner.holdsExclusive?.() !== true;
+      return !this.isLocked && this.#owner.holdsExclusive?.(box.keeper !== undefined) !== true;
     });
   }
 
@@ -404,6 +433,7 @@ export class Signals {
     const { handler } = box;
     const received = handler === null ? undefined : box.buffered.shift();
     if (handler !== null && received !== undefined) this.#start(box, handler, received);
+    if (box.keeper !== undefined && box.buffered.length === 0) this.#dissolve(box, box.keeper);
   }
 
   #start({ kind }: Mailbox, handler: SignalHandler, received: ReceivedSignal): void {
