@@ -2,11 +2,12 @@
 
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
-import { encodeChecked } from "../model/values/payload-codec.ts";
+import { decodePayload, encodeChecked } from "../model/values/payload-codec.ts";
+import { isThenable } from "../util/thenable.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import { messageSchema, type Signals } from "./messages.ts";
-import type { SignalRequest } from "./service.ts";
-import { type StandardSchemaV1, withValidated } from "./standard-schema.ts";
+import type { SignalRequest, StartedUpdate, UpdateOfStart } from "./service.ts";
+import { type StandardResult, type StandardSchemaV1, withValidated } from "./standard-schema.ts";
 
 /** A signal as the caller passes it. */
 export interface SignalInput {
@@ -67,6 +68,31 @@ export function messageInput(
   return encodeChecked(args[0], { field, limitBytes }).payload;
 }
 
+/** An update as the caller passes it with a start. */
+export interface UpdateInput extends StartedUpdate {
+  readonly input: unknown;
+}
+
+/**
+ * Validates and encodes the update of a start, whose run may not exist yet. The input is read synchronously.
+ * @throws {ValidationError} if the input does not match its schema.
+ */
+export async function updateOfStart(
+  { name, updateId, input: raw }: UpdateInput,
+  definition: Pick<DefinitionDetails, "updates"> | undefined,
+  limitBytes: number,
+): Promise<UpdateOfStart> {
+  assertWellFormed(updateId, "updateWithStart.updateId");
+  const encode = (value: unknown): Uint8Array =>
+    messageInput("update", name, { args: [value], limitBytes });
+  const sent = encode(raw);
+  const schema = messageSchema(definition?.updates[name]);
+  const field = `input of update ${JSON.stringify(name)}`;
+  const input =
+    schema && (await withValidated({ schema, field }, decodePayload(sent, field), encode));
+  return { name, updateId, input: input ?? sent, sent };
+}
+
 /**
  * Returns the schema that a workflow declares for a signal; undefined if there is none.
  * @throws {InvalidArgumentError} if the workflow declares signals, but not this one.
@@ -78,10 +104,31 @@ export function declaredSchema(
   const names = Object.keys(signals ?? {});
   if (signals === null || names.length === 0) return undefined;
   const declaration = Object.hasOwn(signals, signalName) ? signals[signalName] : undefined;
-  if (declaration !== undefined) return messageSchema(declaration);
+  if (declaration !== undefined) return orAbsent(messageSchema(declaration));
   throw new InvalidArgumentError({
     field: "signal: name",
     expected: `a signal that workflow ${JSON.stringify(workflowName)} declares: ${names.join(", ")}`,
     found: JSON.stringify(signalName),
   });
+}
+
+/** Tries undefined where a schema refuses null. A signal without a payload travels as null, because undefined means a timeout. */
+function orAbsent(schema: StandardSchemaV1 | undefined): StandardSchemaV1 | undefined {
+  if (schema === undefined) return undefined;
+  const standard = schema["~standard"];
+  type Result = StandardResult<unknown>;
+  const check = (
+    value: unknown,
+    use: (result: Result) => Result | Promise<Result>,
+  ): Result | Promise<Result> => {
+    const result = standard.validate(value);
+    return isThenable(result) ? Promise.resolve(result).then(use) : use(result);
+  };
+  const validate: typeof standard.validate = (value) =>
+    check(value, (first) =>
+      value === null && first.issues
+        ? check(undefined, (second) => (second.issues ? first : second))
+        : first,
+    );
+  return { "~standard": { version: 1, vendor: standard.vendor, validate } };
 }

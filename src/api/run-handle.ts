@@ -483,6 +483,13 @@ export function unwrapUpdateResult(
   const cause = errorOf(outcome.failure);
   // The validator of an update that was accepted before the run started.
   if (outcome.failure.code === "ERR_UPDATE_REFUSED") throw cause;
+  // A handler cannot call its own run, so the update had none.
+  if (
+    outcome.failure.code === "ERR_HANDLER_NOT_FOUND" &&
+    "workflowId" in cause &&
+    cause.workflowId === workflowId
+  )
+    throw cause;
   throw new UpdateFailedError({ workflowId, updateName: name, cause });
 }
 

@@ -59,6 +59,8 @@ export interface StartRequest {
   readonly retentionMs?: number | undefined;
   /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: SignalRequest | undefined;
+  /** The same for an update. Not together with `signal`. */
+  readonly update?: UpdateOfStart | undefined;
   /** The run's queue entry. */
   readonly place?: QueueEntry | undefined;
   /** The run starts executing this long after the last start that found it waiting. */
@@ -149,6 +151,14 @@ export interface UpdateRequest extends QueryRequest {
 export interface StartedUpdate {
   readonly name: string;
   readonly updateId: string;
+}
+
+/** An update that is sent with a start. */
+export interface UpdateOfStart extends StartedUpdate {
+  /** An encoded payload: the output of the schema that the start's version declares, if any. */
+  readonly input: Uint8Array;
+  /** The input as the caller passed it. */
+  readonly sent: Uint8Array;
 }
 
 /** Description of a run, with payloads as bytes. */

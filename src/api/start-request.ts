@@ -16,7 +16,13 @@ import type { SignalInput } from "./message-requests.ts";
 import { encodeMetadata, mergeMetadata } from "./metadata.ts";
 import { describeValue, NO_OPTIONS, oneOf, optionsObject } from "./options.ts";
 import type { CallOptions, DescribeOptions, StartOptions } from "./run.ts";
-import type { CallBounds, ReadBounds, SignalRequest, StartRequest } from "./service.ts";
+import type {
+  CallBounds,
+  ReadBounds,
+  SignalRequest,
+  StartRequest,
+  UpdateOfStart,
+} from "./service.ts";
 import { withValidated } from "./standard-schema.ts";
 
 /** Start options that control when the run starts executing. */
@@ -332,6 +338,21 @@ function buildRequest(
   };
 }
 
+/** Adds an update to a start. @throws {PayloadTooLargeError} if they do not fit into one command. */
+export function withUpdate(
+  request: StartRequest,
+  update: UpdateOfStart,
+  limitBytes: number,
+): StartRequest {
+  const { input, attributes, memo, signal } = request;
+  if (signal !== undefined) refuse("updateWithStart.signal", "omitted", "a signal");
+  const parts = [input, attributes, memo, ...new Set([update.input, update.sent])];
+  const actualBytes = parts.reduce((sum, part) => sum + (part?.length ?? 0), 0);
+  if (actualBytes <= limitBytes) return { ...request, update };
+  const field = "updateWithStart: input, attributes, memo and update";
+  throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
+}
+
 /** Parses the timeout and abort signal of a call. @throws {InvalidArgumentError} if they are invalid or out of range. */
 export function callBounds(call: string, options: CallOptions, fallbackMs: number): CallBounds {
   const { callTimeout, abortSignal } = options;
@@ -410,3 +431,6 @@ function encoded(value: unknown, field: string, limitBytes: number): Uint8Array 
   // A value that cannot be decoded again must not reach the log.
   return encodeChecked(value, { field, limitBytes }).payload;
 }
+
+/** The `field` of the error with which a node refuses an HTTP start that has an update. An older node does not know the key, and says the same. */
+export const UPDATE_IN_BODY = "update in the body";

@@ -120,6 +120,7 @@ const ANY_WORKFLOW = {
     version,
     input: undefined,
     signals: null,
+    updates: {},
     runTimeoutMs: Infinity,
     retentionMs: null,
     queue: { name: "" },

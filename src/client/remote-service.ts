@@ -80,7 +80,15 @@ export class RemoteService implements api.WorkflowService {
 
   /** Version 0 is the newest, and an infinite run timeout is that of the definition: neither is sent. */
   start(request: api.StartRequest, bounds: api.CallBounds): Promise<api.StartAnswer> {
-    const { workflowId, debounceKey, debounceMs, place, signal, runTimeoutMs = 0 } = request;
+    const {
+      workflowId,
+      debounceKey,
+      debounceMs,
+      place,
+      signal,
+      update,
+      runTimeoutMs = 0,
+    } = request;
     const body = {
       workflow: request.workflowName,
       version: request.workflowVersion || undefined,
@@ -97,6 +105,11 @@ export class RemoteService implements api.WorkflowService {
       memo: request.memo && exactOf(request.memo),
       metadata: request.metadata && decodeMetadata(request.metadata),
       signal: signal && { name: signal.name, ...signalBody(signal) },
+      update: update && {
+        name: update.name,
+        updateId: update.updateId,
+        input: exactOf(update.sent),
+      },
     };
     // A start without a workflow id gives a new run its request id.
     const requestId = debounceKey === undefined ? undefined : workflowId;

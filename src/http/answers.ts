@@ -409,6 +409,10 @@ export interface StartRunRequest {
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: (SignalBody & { readonly name: string }) | undefined;
+  /** The same for an update, whose result is at `GET /runs/{id}/updates/{name}/{updateId}`. */
+  readonly update?:
+    | (MessageBody & { readonly name: string; readonly updateId: string })
+    | undefined;
 }
 
 /** `POST /runs/{id}/fork?run=`: 201. Starts a new run that continues from a position in this run's history, by default where it failed. */

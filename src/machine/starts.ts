@@ -1,13 +1,13 @@
 /**
  * Applies RunStart by the policies of start-policy.ts and writes the rows of a new run. Includes debounce, continue-as-new,
- * signal-with-start and the fences of the status index.
+ * signal-with-start, update-with-start and the fences of the status index.
  */
 
 import { historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
+import { firstMessage } from "../model/commands/call-commands.ts";
 import {
   type Command,
-  type FirstSignal,
   type QueueEntry,
   type RunContinueAsNew,
   type RunStart,
@@ -15,6 +15,7 @@ import {
   START_KEY,
   type TerminateRun,
   TIMEOUT_KEY,
+  type Update,
 } from "../model/commands/command.ts";
 import { RUN_STATUSES } from "../model/commands/command-choices.ts";
 import {
@@ -45,7 +46,14 @@ import { deadlineAfter, moveDeadline, putQueueEntry, setTimer } from "./operatio
 import { supersede } from "./owed.ts";
 import { pause } from "./pauses.ts";
 import { keepQueueSlot } from "./queues.ts";
-import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
+import {
+  forgetRequest,
+  holdRequest,
+  moveRequest,
+  putRequest,
+  REQUEST_KINDS,
+  requestResult,
+} from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import {
   activeStart,
@@ -100,10 +108,11 @@ function startOrJoin(entry: Entry<RunStart>, changes: BatchChanges): StartResult
 
 function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult {
   const { command } = entry;
-  const { workflowId, signal } = command;
+  const { workflowId } = command;
+  const message = firstMessage(command);
   const { runNumber: newestNumber, runsKept } = readHead(changes, workflowId);
   const newest = newestNumber === 0 ? null : (findRun(changes, workflowId, newestNumber) ?? null);
-  const takenBy = runOfFirstSignal(command, changes);
+  const takenBy = runOfMessage(message, changes);
   if (takenBy !== null) return startResult({ outcome: "existing", runNumber: takenBy }, newest);
   const joined = joinWaiting(entry, changes);
   if (joined !== null) {
@@ -115,11 +124,10 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   if (decision === "start" || decision === "replace") {
     supersede(newest, changes);
     const run = startRun(entry, { runNumber: newestNumber, runsKept }, changes);
-    if (signal !== undefined) deliverFirstSignal(run, { ...command, signal }, changes);
+    if (message !== undefined) deliver(run, command, message, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);
   }
-  const isForFound = decision === "existing" && signal !== undefined;
-  const outcome = isForFound ? signalFound({ ...command, signal }, changes) : decision;
+  const outcome = decision === "existing" ? deliverToFound(command, changes) : decision;
   return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
 }
 
@@ -210,7 +218,7 @@ function replace(workflowId: string, changes: BatchChanges): void {
 /** Joins a later start to a waiting run. Returns null if no run is waiting or the start is not debounced. */
 function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult["outcome"] | null {
   const { command, commandBytes } = entry;
-  const { workflowId, workflowName, signal, historyEventsMax = 0, historyBytesMax = 0 } = command;
+  const { workflowId, workflowName, historyEventsMax = 0, historyBytesMax = 0 } = command;
   if (command.debounceMs === undefined) return null;
   const run = changes.runs.get(workflowId);
   const waiting = run?.pending(START_KEY);
@@ -234,7 +242,7 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   // A fork keeps its input, and so its version.
   if (isOtherVersion && first.forkedFrom === undefined) changeVersion(run, first, command, changes);
   else restartWait(run, waiting, entry, changes);
-  return signal === undefined ? "existing" : signalFound({ ...command, signal }, changes);
+  return deliverToFound(command, changes);
 }
 
 /** Continues a waiting run as new with a later start, whose input was checked for another version. Its messages and handles follow. */
@@ -252,6 +260,7 @@ function changeVersion(
     parent: run.is("hasParent") ? parent : undefined,
     scheduledTime,
     signal: undefined,
+    update: undefined,
     debounceKey: run.pending(START_KEY)?.debounceKey,
   };
   const command = { workflowId, runId, consumedThrough: 0, kept: [], start };
@@ -395,58 +404,48 @@ function isCarried(entry: Entry): entry is Entry<Carried> {
   return type === "Signal" || type === "Update" || type === "Cancel";
 }
 
-// Signal-with-start: one command carries both. A new run receives this signal before any other, and an existing run receives it like a
-// separate signal.
+// Signal-with-start and update-with-start: one command carries both. A new run receives this message before any other, and an existing run
+// receives it like a separate one.
 
-/** A start with a signal. */
-type SignalledStart = RunStart & { readonly signal: FirstSignal };
-
-/** Returns the number of the run that has already accepted the start's signal, or null. */
-function runOfFirstSignal({ workflowId, signal }: RunStart, changes: BatchChanges): number | null {
-  const requestId = signal?.requestId ?? null;
-  if (requestId === null || changes.knownIds.isNew(workflowId)) return null;
+/** Returns the number of the run that has already accepted the start's message, or null. */
+function runOfMessage(message: Signal | Update | undefined, changes: BatchChanges): number | null {
+  if (message?.keepId !== true || changes.knownIds.isNew(message.workflowId)) return null;
+  const { type, workflowId, requestId } = message;
   const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
-  return known?.kind === "signal" && known.outcome === "done" ? known.runNumber : null;
+  return known?.kind === REQUEST_KINDS[type] && known.outcome === "done" ? known.runNumber : null;
 }
 
-/** Delivers the signal to the active run, if that accepts signals. */
-function signalFound(start: SignalledStart, changes: BatchChanges): StartResult["outcome"] {
+/** Delivers the message of a start, if it has one, to the run that it has found. */
+function deliverToFound(start: RunStart, changes: BatchChanges): StartResult["outcome"] {
+  const message = firstMessage(start);
+  if (message === undefined) return "existing";
   const run = changes.runs.get(start.workflowId);
   if (run === undefined) return "alreadyClosed";
   if (run.is("closing")) return "closing";
-  const { historyEventsMax = 0, historyBytesMax = 0, signal } = start;
+  const { historyEventsMax = 0, historyBytesMax = 0 } = start;
   const limits = { historyEventsMax, historyBytesMax };
-  if (historyLimitStatus(run, limits, signal.payload.length) === "full") return "historyLimit";
-  deliverFirstSignal(run, start, changes);
+  if (historyLimitStatus(run, limits, message.payload.length) === "full") return "historyLimit";
+  deliver(run, start, message, changes);
   return "existing";
 }
 
-/** Writes the signal of a start into the history of an active run. */
-function deliverFirstSignal(
+/** Writes the message of a start into the history of an active run. */
+function deliver(
   run: MachineRun,
-  { workflowId, requestId: startId, signal }: SignalledStart,
+  { update }: RunStart,
+  message: Signal | Update,
   changes: BatchChanges,
 ): void {
   const { machineTime } = changes;
-  const { requestId, name, payload } = signal;
-  const command: Signal = {
-    type: "Signal",
-    workflowId,
-    runNumber: null,
-    requestId: requestId ?? startId,
-    name,
-    payload,
-    historyEventsMax: 0,
-    historyBytesMax: 0,
-    ...(requestId === null ? null : { keepId: true }),
-  };
-  appendEvent(run, entryOf(command, machineTime), changes);
-  if (requestId === null) return;
-  // An ended run may have rejected this request earlier.
-  forgetRequest({ workflowId, requestId }, changes);
   const { runNumber } = run;
-  const record = { machineTime, kind: "signal", outcome: "done", runNumber, status: null } as const;
-  holdRequest({ workflowId, requestId }, record, changes);
+  const isUnvalidated = message.type === "Update" && update?.validatedBy !== runNumber;
+  const command = isUnvalidated ? { ...message, isUnvalidated } : message;
+  appendEvent(run, entryOf(command, machineTime), changes);
+  if (message.keepId !== true) return;
+  // An ended run may have rejected this request earlier.
+  forgetRequest(message, changes);
+  const kind = REQUEST_KINDS[message.type];
+  holdRequest(message, { machineTime, kind, outcome: "done", runNumber, status: null }, changes);
 }
 
 // Fences are rows between the statuses in the status index. A scan detects the end of its range at the next existing row. Without a fence

@@ -29,7 +29,12 @@ import type {
 } from "../api/description.ts";
 import { collectMetadata, type Interceptor } from "../api/interceptors.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
-import { type SignalInput, signalRequest } from "../api/message-requests.ts";
+import {
+  type SignalInput,
+  signalRequest,
+  type UpdateInput,
+  updateOfStart,
+} from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -66,6 +71,8 @@ import {
   startChoices,
   startOptions,
   startRequest,
+  UPDATE_IN_BODY,
+  withUpdate,
 } from "../api/start-request.ts";
 import type { RemoteDefinitions, WorkflowVersion } from "../cluster/remote-definitions.ts";
 import {
@@ -76,8 +83,10 @@ import {
 } from "../commands/command-run.ts";
 import {
   InvalidArgumentError,
+  PayloadTooLargeError,
   RunEndedError,
   UpdateFailedError,
+  UpgradeInProgressError,
   WaitTimeoutError,
   WorkflowIdConflictError,
   WorkflowNotRegisteredError,
@@ -134,14 +143,27 @@ export class RunClient implements WorkflowClient {
     this.#options = options;
   }
 
-  async startWorkflow<W extends AnyWorkflow | KnownName>(
+  startWorkflow<W extends AnyWorkflow | KnownName>(
     workflow: W,
     ...args: StartArgs<
       InputOf<Named<W>>,
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<RunOf<Named<W>>> {
-    const { 0: input, 1: value } = args as [unknown, StartInput?];
+    const { 0: input, 1: options } = args as [unknown, StartInput?];
+    return this.startWith(workflow, input, options) as Promise<never>;
+  }
+
+  /**
+   * @internal Starts a run, or finds the existing one, and gives it an update in the same command.
+   * @throws {WorkflowNotRegisteredError} also if there is an update and only other nodes have its schema.
+   */
+  async startWith(
+    workflow: AnyWorkflow | string,
+    input: unknown,
+    value: StartInput | undefined,
+    update?: UpdateInput,
+  ): Promise<RunHandle> {
     const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
     const options = startOptions(value, input);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
@@ -150,6 +172,12 @@ export class RunClient implements WorkflowClient {
     const choices = startChoices(options, payloadBytesMax, inherited);
     const frame = this.#handleDependencies();
     const signal = options.signal && this.#firstSignal(options.signal, found.workflow, frame);
+    if (update !== undefined && found.type !== "here")
+      throw new WorkflowNotRegisteredError(found.workflow);
+    const first =
+      update && updateOfStart(update, frame.definition(found.workflow), payloadBytesMax);
+    // The start may fail before this is awaited.
+    first?.catch(() => {});
     const prepared =
       found.type === "here"
         ? { workflow: found.workflow, input, bounds }
@@ -163,14 +191,15 @@ export class RunClient implements WorkflowClient {
       payloadBytesMax,
       uuid: this.#uuid,
     });
+    const whole = first === undefined ? request : withUpdate(request, await first, payloadBytesMax);
     const left = requestId === undefined ? prepared.bounds : { ...prepared.bounds, requestId };
     let answer: StartAnswer;
     try {
-      answer = await frame.unwrapped.start(request, left);
+      answer = await frame.unwrapped.start(whole, left);
     } catch (error) {
       throw withCallerStack(error);
     }
-    const handle: unknown = new RunHandle(frame, {
+    return new RunHandle(frame, {
       workflowId: answer.workflowId,
       runNumber: answer.runNumber,
       started: answer.started,
@@ -178,7 +207,6 @@ export class RunClient implements WorkflowClient {
       workflow: typeof workflow === "string" ? found.workflow : workflow,
       follow: true,
     });
-    return handle as RunOf<Named<W>>;
   }
 
   async runWorkflow<W extends AnyWorkflow | KnownName>(
@@ -205,20 +233,26 @@ export class RunClient implements WorkflowClient {
       const found = describeValue(start);
       throw new InvalidArgumentError({ field: "updateWithStart: start", expected, found });
     }
-    const { input: startInput, updateId, ...options } = start;
-    if (updateId !== undefined) assertWellFormed(updateId, "updateWithStart.updateId");
+    const { input: startInput, updateId = this.#uuid(), ...given } = start;
+    const options = { ...given, ifClosed: given.ifClosed ?? "startNew" };
     const { callTimeout, abortSignal } = options;
-    const accepted = await startAndUpdate({
-      start: async (changes) => {
-        const args = [startInput, { ifClosed: "startNew", ...options, ...changes }];
-        const run: unknown = await this.startWorkflow(workflow, ...(args as never));
-        return run as RunHandle;
-      },
+    const accepted = await this.startWith(workflow, startInput, options, {
       name,
-      options: { input, updateId, callTimeout, abortSignal },
-      // A debounced start cannot return an ended run.
-      asksEndedRun: updateId !== undefined && options.debounce === undefined,
-    });
+      updateId,
+      input,
+    }).then(
+      (run) => run.getUpdate(name, updateId),
+      (error: unknown) => {
+        if (!needsTwoCalls(error)) throw error;
+        return startAndUpdate({
+          start: (changes) => this.startWith(workflow, startInput, { ...options, ...changes }),
+          name,
+          options: { input, updateId, callTimeout, abortSignal },
+          // A debounced start cannot return an ended run.
+          asksEndedRun: start.updateId !== undefined && options.debounce === undefined,
+        });
+      },
+    );
     return (await accepted.result({ abortSignal })) as AnswerOfFn<FnNamed<UpdatesOf<W>, K>>;
   }
 
@@ -373,10 +407,8 @@ export class RunClient implements WorkflowClient {
     input: CommandBroadcast,
   ): Promise<CommandOutcome<Result>[]> {
     const { callTimeoutMs, nodeId: senderNodeId, nodeIds } = this.#options;
-    const start = async (options: StartOptions & CallOptions): Promise<RunHandle> => {
-      const run: unknown = await this.startWorkflow(COMMAND_WORKFLOW, undefined, options);
-      return run as RunHandle;
-    };
+    const start = (options: StartInput): Promise<RunHandle> =>
+      this.startWith(COMMAND_WORKFLOW, undefined, options);
     const outcomes = await broadcast(input, { callTimeoutMs, senderNodeId, nodeIds, start });
     return outcomes as CommandOutcome<Result>[];
   }
@@ -563,7 +595,13 @@ function findByName(
   throw new WorkflowNotRegisteredError({ name, version: version ?? null });
 }
 
-// Update-with-start: sends an update to a run that is started if needed, and retries if the run ends in between.
+// Update-with-start in two calls, where one command is not possible. It is retried if a run that it has found ends in between.
+
+/** True if nothing was written, because a node is too old for a start with an update, or the two are too large together. */
+function needsTwoCalls(error: unknown): boolean {
+  if (error instanceof InvalidArgumentError) return error.field === UPDATE_IN_BODY;
+  return error instanceof UpgradeInProgressError || error instanceof PayloadTooLargeError;
+}
 
 /** Bounds the retries: a workflow that ends before it accepts the update may do so every time. */
 const STARTS_MAX = 10;
@@ -578,26 +616,23 @@ interface UpdateWithStart {
   readonly options: StartUpdateOptions;
   /** Sends the update to an ended run first, which may have accepted its id. @defaultValue false */
   readonly asksEndedRun?: boolean;
+  /** The workflow does nothing without the update, so a call may start several runs. @defaultValue false */
+  readonly mayRestart?: boolean;
 }
 
-/** Resolves when a run has accepted the update. @throws {RunEndedError} if `STARTS_MAX` runs in a row ended first. */
+/** Resolves when a run has accepted the update. @throws {RunEndedError} if the run that it started ended first, or `STARTS_MAX` others. */
 async function startAndUpdate(update: UpdateWithStart): Promise<UpdateHandle> {
-  const { start, name, options, asksEndedRun } = update;
-  if (asksEndedRun) {
+  const { start, name, options, asksEndedRun = false, mayRestart = false } = update;
+  for (let count = asksEndedRun ? 0 : 1; ; count += 1) {
+    let run: RunHandle | undefined;
     try {
-      return await (await start({ ifClosed: "useExisting" })).startUpdate(name, options);
-    } catch (error) {
-      // The update is new, or the ended run is of another workflow.
-      if (!(error instanceof RunEndedError || error instanceof WorkflowIdConflictError))
-        throw error;
-    }
-  }
-  for (let left = STARTS_MAX - 1; ; left -= 1) {
-    const run = await start();
-    try {
+      run = await start(count === 0 ? { ifClosed: "useExisting" } : {});
       return await run.startUpdate(name, options);
     } catch (error) {
-      if (!(error instanceof RunEndedError) || left === 0) throw error;
+      // The ended run is of another workflow.
+      if (count === 0 && error instanceof WorkflowIdConflictError) continue;
+      if (run === undefined || !(error instanceof RunEndedError)) throw error;
+      if (count === STARTS_MAX || (run.started && !mayRestart)) throw error;
       await waitForEnd(run, options.abortSignal);
     }
   }
@@ -667,6 +702,7 @@ async function broadcast(
       return run;
     },
     name: "broadcast",
+    mayRestart: true,
     options: { input, ...options },
   });
   try {

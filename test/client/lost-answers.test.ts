@@ -204,7 +204,7 @@ const CHANGES: readonly Case[] = [
   {
     name: "update with a start",
     method: "updateOutcome",
-    routes: [START, ...UPDATE],
+    routes: [START, ...UPDATE.slice(1)],
     before: null,
     call: (workflowId) => client.updateWithStart(open, { workflowId }, "add"),
     result: 1,
@@ -368,7 +368,7 @@ const CHANGES: readonly Case[] = [
   {
     name: "schedule",
     method: "validate",
-    routes: ["POST /workflows/{name}/validate", START, ...UPDATE],
+    routes: ["POST /workflows/{name}/validate", START, ...UPDATE.slice(1)],
     before: null,
     call: async (scheduleId) =>
       (await client.schedule(short, { scheduleId, cron: "0 0 1 7 *" })).scheduleId,

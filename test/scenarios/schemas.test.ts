@@ -153,4 +153,24 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     await runtime.resolvePromise(id, 7);
     expect(await fork.waitForCompletion()).toBe(700);
   });
+
+  test("a signal without a payload fits a schema that allows undefined, and never looks like a timeout", async () => {
+    const signals = {
+      optional: signal(z.string().optional()),
+      empty: signal(z.void()),
+      preset: signal(z.number().default(7)),
+      nullable: signal(z.number().nullable().default(7)),
+      required: signal(z.number()),
+    };
+    const names = ["optional", "empty", "preset", "nullable"] as const;
+    const listener = defineWorkflow({ name: "listener", version: 1, signals }, async (ctx) =>
+      Promise.all(names.map((name) => ctx.waitForSignal(name))),
+    );
+    await using runtime = await openIn(mode, [listener]);
+    await runtime.startWorkflow(listener, undefined, { workflowId: "l" });
+    const run = runtime.getRun("l");
+    expect((await errorOf(run.signal("required"))).message).toContain("received null");
+    for (const name of names) await run.signal(name);
+    expect(await run.waitForCompletion()).toEqual([null, null, 7, null]);
+  });
 });

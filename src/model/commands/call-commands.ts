@@ -69,6 +69,8 @@ export interface RunStart extends RunRef {
   readonly parent?: ParentRef | undefined;
   /** A signal that is delivered before any other. */
   readonly signal?: FirstSignal | undefined;
+  /** An update that is delivered before any other message. Never set with `signal`. Needs level 5. */
+  readonly update?: FirstUpdate | undefined;
   /** Initial search attributes. @defaultValue none */
   readonly searchable?: readonly Attribute[] | undefined;
   /** Time for which a schedule has started the run, in ms since 1970. */
@@ -168,6 +170,15 @@ export interface FirstSignal {
   readonly requestId: Uint8Array | null;
   readonly name: string;
   readonly payload: Uint8Array;
+}
+
+/** An update that is sent with a start. */
+export interface FirstUpdate extends FirstSignal {
+  readonly requestId: Uint8Array;
+  /** The input before the schema of the start's version changed it. The leader gives it to an existing run's schema, and proposes none. */
+  readonly sent?: Uint8Array | undefined;
+  /** Number of the run whose validator has accepted the update. Any other validates it when its turn comes. @defaultValue none */
+  readonly validatedBy?: number | undefined;
 }
 
 /** A call that delivers a named message to a run. It carries the history limits, which apply could not know otherwise. */
@@ -319,6 +330,7 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     rules: command.rules || null,
     parent: command.parent ?? null,
     signal: command.signal ?? null,
+    update: (command.update ?? null) as raftwork.FirstUpdate.$Properties | null,
     searchable: command.searchable?.map(attributeToWire) ?? null,
     scheduledTime: command.scheduledTime ?? null,
     forkedFrom: command.forkedFrom ? originToWire(command.forkedFrom) : null,
@@ -372,6 +384,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     rules === 0 ? null : { rules },
     wire.parent ? { parent: parentFromWire(wire.parent) } : null,
     wire.signal ? { signal: firstSignalFromWire(wire.signal) } : null,
+    wire.update ? { update: firstUpdateFromWire(wire.update) } : null,
     wire.searchable?.length ? { searchable: wire.searchable.map(attributeFromWire) } : null,
     scheduledTimeFromWire(wire.scheduledTime),
     wire.forkedFrom ? { forkedFrom: originFromWire(wire.forkedFrom) } : null,
@@ -467,6 +480,36 @@ function firstSignalFromWire(wire: raftwork.FirstSignal.$Properties): FirstSigna
     requestId: requestId === null ? null : id(requestId, "FirstSignal.requestId"),
     name: name(wire.name, "FirstSignal.name"),
     payload: bytes(wire.payload, "FirstSignal.payload"),
+  };
+}
+
+function firstUpdateFromWire(wire: raftwork.FirstUpdate.$Properties): FirstUpdate {
+  const sent = someBytes(wire.sent, "FirstUpdate.sent");
+  const validatedBy = someUint64(wire.validatedBy, "FirstUpdate.validatedBy");
+  return {
+    ...firstSignalFromWire(wire),
+    requestId: id(wire.requestId, "FirstUpdate.requestId"),
+    ...(sent === null ? null : { sent }),
+    ...(validatedBy === null ? null : { validatedBy }),
+  };
+}
+
+/** Returns the signal or update of a start as a call of its own; undefined if it has none. */
+export function firstMessage(start: RunStart): Signal | Update | undefined {
+  const { workflowId, signal, update } = start;
+  const first = update ?? signal;
+  if (first === undefined) return undefined;
+  const { requestId, name, payload } = first;
+  return {
+    type: update === undefined ? "Signal" : "Update",
+    workflowId,
+    runNumber: null,
+    requestId: requestId ?? start.requestId,
+    name,
+    payload,
+    historyEventsMax: 0,
+    historyBytesMax: 0,
+    ...(requestId === null ? null : { keepId: true }),
   };
 }
 

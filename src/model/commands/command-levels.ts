@@ -34,7 +34,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 /** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
   // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace,
-  // metadata, on_failure.
+  // metadata, on_failure, update.
   [
     1,
     new Map([
@@ -51,6 +51,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [27, 3],
       [28, 4],
       [29, 4],
+      [30, 5],
     ]),
   ],
   // TimerFired: settles.

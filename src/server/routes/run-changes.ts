@@ -4,7 +4,14 @@ import type { RunSummary } from "../../api/description.ts";
 import type { CallOptions, StartOptions } from "../../api/run.ts";
 import type { RunHandle, UpdateHandle } from "../../api/run-handle.ts";
 import { withValidated } from "../../api/standard-schema.ts";
-import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { UPDATE_IN_BODY } from "../../api/start-request.ts";
+import {
+  InvalidArgumentError,
+  UpgradeInProgressError,
+  WaitTimeoutError,
+  WorkflowNotFoundError,
+  WorkflowNotRegisteredError,
+} from "../../errors/index.ts";
 import type {
   ForkRunRequest,
   MessageAnswer,
@@ -41,6 +48,9 @@ const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
   memo: v.optional(valuesByName),
   metadata: v.optional(v.record(v.string(), v.string())),
   signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
+  update: v.optional(
+    v.strictObject({ name: v.string(), updateId: v.string(), input: v.optional(value) }),
+  ),
 });
 const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
 const messageBody: v.GenericSchema<unknown, MessageBody> = v.strictObject({
@@ -280,12 +290,13 @@ export const runCalls: readonly Route[] = [
 async function start(
   call: RouteCall<unknown, StartRunRequest>,
 ): Promise<RouteAnswer<StartedAnswer>> {
-  const { workflow, input, attributes, memo, signal, ...choices } = call.body;
+  const { workflow, input, attributes, memo, signal, update, ...choices } = call.body;
   const decoded = (field: string, sent: typeof input): unknown =>
     decodeInput(sent, field, call.view.isExact);
   const key = call.request.headers.get("idempotency-key") ?? undefined;
   const options = {
     workflowId: key,
+    ifClosed: update && ("startNew" as const),
     ...(choices as StartOptions & CallOptions),
     attributes: decoded("attributes", attributes) as StartOptions["attributes"],
     memo: decoded("memo", memo) as StartOptions["memo"],
@@ -293,9 +304,22 @@ async function start(
   };
   // With the default policies, a key that is the workflow id deduplicates as such: a repeat finds the run, and gets 200.
   const isPlain =
-    (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal) === undefined;
+    (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal ?? update) === undefined;
   const client = key !== undefined && isPlain ? call.node.runtime : call.client;
-  const run = await client.startWorkflow(workflow, decoded("input", input), options);
+  const first = update && { ...update, input: decoded("update.input", update.input) };
+  const run = await client
+    .startWith(workflow, decoded("input", input), options, first)
+    .catch((error: unknown) => {
+      const isOfNode =
+        error instanceof UpgradeInProgressError || error instanceof WorkflowNotRegisteredError;
+      if (update === undefined || !isOfNode) throw error;
+      const expected = "sent in a request of its own";
+      throw new InvalidArgumentError({
+        field: UPDATE_IN_BODY,
+        expected,
+        found: `one with a start, and ${error.code}`,
+      });
+    });
   const { workflowId, runNumber, started } = run;
   return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
 }

@@ -52,6 +52,8 @@ export function startAnswer(
     case "alreadyRunning":
     case "alreadyClosed": {
       const status = machine.findRun(workflowId, runNumber)?.status ?? "closed";
+      if (outcome === "alreadyClosed" && request.ifClosed === "useExisting")
+        throw new RunEndedError({ workflowId, call: joinedWith(request), status });
       throw new WorkflowAlreadyStartedError({ workflowId, status });
     }
     case "idConflict":
@@ -65,14 +67,17 @@ export function startAnswer(
       throw new WorkflowNotFoundError({ workflowId, runNumber: null });
     case "historyLimit":
       throw fullHistory({ workflowId, runNumber }, limits, machine);
-    case "closing": {
-      const { signal } = request;
-      const call = signal ? `signal ${JSON.stringify(signal.name)}` : "debounced start";
-      throw new RunEndedError({ workflowId, call, status: "about to end" });
-    }
+    case "closing":
+      throw new RunEndedError({ workflowId, call: joinedWith(request), status: "about to end" });
     default:
       return unreachable(outcome);
   }
+}
+
+/** Names what a start brings to an existing run. */
+function joinedWith({ signal, update }: StartRequest): string {
+  if (update) return `update ${JSON.stringify(update.name)}`;
+  return signal ? `signal ${JSON.stringify(signal.name)}` : "debounced start";
 }
 
 /**

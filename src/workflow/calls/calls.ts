@@ -64,7 +64,12 @@ import {
   type NamedPromise,
   parsePromiseId,
 } from "../execution/context/promises.ts";
-import { firstSignal, signalRequestId } from "../execution/context/send-ids.ts";
+import {
+  firstSignal,
+  firstUpdate,
+  signalRequestId,
+  updateRequestId,
+} from "../execution/context/send-ids.ts";
 import type { Registry } from "../execution/registry.ts";
 import { activeTracing, type Tracing } from "../execution/tracing.ts";
 import {
@@ -138,6 +143,7 @@ export class GroupCalls implements WorkflowService {
     this.#startOptions = {
       ...options,
       propose: (bounds, proposal) => this.#propose(bounds, proposal),
+      accept: (command) => this.accept(command),
       ended: (run, bounds) => this.ending(run, bounds),
     };
     this.waits = new RunWaits(options);
@@ -559,6 +565,7 @@ interface StartCallOptions {
   readonly historyLimits: HistoryLimits;
   readonly scheduler: Scheduler;
   readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
+  readonly accept: (command: Uint8Array) => Promise<Forwarded>;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
@@ -570,7 +577,7 @@ function startRun(
   options: StartCallOptions,
 ): Promise<StartAnswer> {
   const start = new StartCall(request, bounds, options);
-  const mayJoin = request.signal !== undefined || request.debounceMs !== undefined;
+  const mayJoin = (request.signal ?? request.update ?? request.debounceMs) !== undefined;
   return mayJoin ? startOrJoin(start, bounds, options) : options.propose(bounds, start);
 }
 
@@ -606,6 +613,7 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
       onFailure: input.onFailure,
       retentionMs: input.retentionMs,
       signal: firstSignal(input),
+      update: firstUpdate(input),
       place: input.place,
       debounceMs: input.debounceMs,
       debounceMaxMs: input.debounceMaxMs,
@@ -632,13 +640,13 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
 }
 
 /**
- * Starts a run with a first signal or a debounce. An existing run that is about to end accepts no signal or input: the start is then
+ * Starts a run with a first message or a debounce. An existing run that is about to end accepts no message or input: the start is then
  * repeated after its end, and creates the next run. It fails only if that run did not end in time.
  */
 async function startOrJoin(
   start: StartCall,
   bounds: CallBounds,
-  { scheduler, propose, ended }: StartCallOptions,
+  { scheduler, propose, accept, ended }: StartCallOptions,
 ): Promise<StartAnswer> {
   const { request, name } = start;
   const until = scheduler.now() + bounds.timeoutMs;
@@ -651,6 +659,7 @@ async function startOrJoin(
       request,
       name,
       encode: (knownLevel) => start.encode(knownLevel),
+      accept: request.update && accept,
       answer: (outcome) => outcome,
     });
     if (result.type !== "start" || result.outcome !== "closing") return start.answer(result);
@@ -744,11 +753,6 @@ function describedQueue(
         ? null
         : Array.from(keys ?? [], ([key, { waiting, running }]) => ({ key, waiting, running })),
   };
-}
-
-/** Derives the request id of an update. Names have no control characters, so it cannot collide with a signal's. */
-function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
-  return signalRequestId(`\u0000${name}\u0000${updateId}`);
 }
 
 // Calls are encoded for the command level that all members support. Newer fields are left out where the call works without them.

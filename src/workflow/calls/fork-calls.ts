@@ -531,6 +531,7 @@ function startAgain(
   const debounce = { debounceMs: undefined, debounceMaxMs: undefined, debounceKey: undefined };
   const absent = {
     signal: undefined,
+    update: undefined,
     startDelayMs: undefined,
     place: undefined,
     formerPlace: undefined,

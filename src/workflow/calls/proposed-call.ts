@@ -140,12 +140,11 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   timedOut(): Error {
     const dependencies = this.#dependencies;
-    const { name, request } = this.#options;
+    const { name, request, accept } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
     const { applyLoop, log } = dependencies;
-    if (request?.type !== "Update" || applyLoop.leaderReplicaId === 0)
-      return new NoQuorumError(log);
+    if (accept === undefined || applyLoop.leaderReplicaId === 0) return new NoQuorumError(log);
     // The leader refuses an update that it cannot validate yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
     const advice =
@@ -409,7 +408,8 @@ export async function acceptCall(
   }
   // Propose in the term in which validation started, however long it takes.
   const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, dependencies);
-  return command.type === "Update" ? gate.pass(command, propose) : propose();
+  const hasUpdate = command.type === "Update" || (command.type === "RunStart" && command.update);
+  return hasUpdate ? gate.pass(command, propose) : propose();
 }
 
 /**

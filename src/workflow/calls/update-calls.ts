@@ -11,13 +11,18 @@ import {
 } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { decideStart } from "../../machine/start-policy.ts";
+import { firstMessage } from "../../model/commands/call-commands.ts";
 import {
+  type Command,
   encodeCommand,
   type Outcome,
+  type RunStart,
   type Update,
   type UpdateCompleted,
 } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
+import { RUN_FLAGS } from "../../model/run-record.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
@@ -134,10 +139,10 @@ const VALIDATION_MS = 5000;
 const NO_RUN = Number.MAX_SAFE_INTEGER;
 
 /** An update that may be proposed. */
-interface Passed {
+interface Passed<Call = Update> {
   /** The next update need not wait for this one. */
   readonly isFree: boolean;
-  readonly changes?: Partial<Update> | undefined;
+  readonly changes?: Partial<Call> | undefined;
 }
 
 export interface UpdateGateOptions {
@@ -164,16 +169,17 @@ export class UpdateGate {
 
   /** Proposes an update, unless its validator refuses it. */
   async pass(
-    update: Update,
+    call: Update | RunStart,
     propose: (changed?: Uint8Array) => Promise<Forwarded>,
   ): Promise<Forwarded> {
-    const leave = await this.#enter(update.workflowId);
+    const leave = await this.#enter(call.workflowId);
     try {
-      const passed = await this.#validated(update);
+      if (!(await this.#catchUp())) return { type: "refused" };
+      const passed = await (call.type === "Update" ? this.#validated(call) : this.#ofStart(call));
       if (passed === null) return { type: "refused" };
       const { isFree, changes } = passed;
       if (isFree) leave();
-      return await propose(changes && encodeCommand({ ...update, ...changes }));
+      return await propose(changes && encodeCommand({ ...call, ...changes } as Command));
     } catch (error) {
       return { type: "failed", failure: failureOf(error) };
     } finally {
@@ -196,14 +202,40 @@ export class UpdateGate {
     };
   }
 
+  async #catchUp(): Promise<boolean> {
+    return this.#options.applyLoop.caughtUp().then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** Validates the update of a start against the run that will get it, if that exists already. */
+  async #ofStart(start: RunStart): Promise<Passed<RunStart> | null> {
+    const { machine } = this.#options.applyLoop;
+    const message = firstMessage(start);
+    invariant(start.update !== undefined && message?.type === "Update", "the start has no update");
+    const { sent = message.payload, ...update } = start.update;
+    const run = machine.findRun(start.workflowId);
+    const first = machine.requestResult(start);
+    const isRepeat = first?.type === "start" && first.outcome !== "closing";
+    if (isRepeat || run?.status !== "running" || decideStart(start, run) !== "existing")
+      return { isFree: false, changes: { update } };
+    // Apply refuses it, and the caller waits for the end of the run.
+    if (run.flags & RUN_FLAGS.closing) return { isFree: true, changes: { update } };
+    const passed = await this.#validated({ ...message, payload: sent }).catch((error: unknown) => {
+      // The next run gets the update.
+      if (error instanceof RunEndedError) return null;
+      throw error;
+    });
+    if (passed === null) return null;
+    const { payload = sent, isUnvalidated = false } = passed.changes ?? {};
+    const validatedBy = isUnvalidated ? undefined : run.runNumber;
+    return { isFree: passed.isFree, changes: { update: { ...update, payload, validatedBy } } };
+  }
+
   /** Validates an update; rejects if it is refused. Null if no node answered, or the run is not ready. */
   async #validated(update: Update): Promise<Passed | null> {
     const { applyLoop, query } = this.#options;
-    try {
-      await applyLoop.caughtUp();
-    } catch {
-      return null;
-    }
     const { name, payload: input } = update;
     const run = applyLoop.machine.targetRun(update);
     const isOther = update.workflowName !== undefined && update.workflowName !== run?.workflowName;

@@ -17,6 +17,7 @@ import {
 } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { InvariantError, unreachable } from "../../util/assert.ts";
+import { maybeRefuseFirst } from "./context/updates.ts";
 import { deliverMessage } from "./context/waits.ts";
 import type { RunExecutor } from "./executor.ts";
 import { type FunctionExecution, NO_MORE_SIGNALS_KEY } from "./function-execution.ts";
@@ -305,7 +306,10 @@ export class Delivery {
     this.#executor.follows = seq;
     if (command.type === "Cancel") {
       if (!continuation.deferredCancel(place)) this.#cancel(command.reason);
-    } else if (!continuation.defer(command, place)) deliverMessage(this.#executor, command, place);
+    } else if (!continuation.defer(command, place)) {
+      deliverMessage(this.#executor, command, place);
+      if (command.type === "Update" && seq === 1) void maybeRefuseFirst(this.#executor, command);
+    }
   }
 
   #cancel(reason: string): void {

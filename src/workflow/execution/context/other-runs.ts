@@ -286,6 +286,7 @@ function startWork(
       type: "RunStart",
       ...request,
       signal: firstSignal(request),
+      update: undefined,
       ...owner.historyLimits,
       ...ids,
       // A call to another run waits until all members have rules 1.

@@ -1,6 +1,7 @@
 /** Ids for the calls that a run sends. They are derived from run id and operation key, so every leader computes the same ones. */
 import { hash } from "node:crypto";
-import type { StartRequest } from "../../../api/service.ts";
+import type { StartedUpdate, StartRequest } from "../../../api/service.ts";
+import type { FirstUpdate } from "../../../model/commands/call-commands.ts";
 import { type FirstSignal, ID_BYTES } from "../../../model/commands/command.ts";
 import { derivedUuid } from "../../../util/ids.ts";
 
@@ -51,6 +52,19 @@ export function firstSignal({ signal }: Pick<StartRequest, "signal">): FirstSign
   if (signal === undefined) return undefined;
   const { name, payload, signalId } = signal;
   return { requestId: signalId === null ? null : signalRequestId(signalId), name, payload };
+}
+
+/** Derives the request id of an update. Names have no control characters, so it cannot collide with a signal's. */
+export function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
+  return signalRequestId(`\u0000${name}\u0000${updateId}`);
+}
+
+/** Converts the update of a start to its form in the command. */
+export function firstUpdate({ update }: Pick<StartRequest, "update">): FirstUpdate | undefined {
+  if (update === undefined) return undefined;
+  const { name, input: payload } = update;
+  const sent = Buffer.compare(update.sent, payload) === 0 ? undefined : update.sent;
+  return { requestId: updateRequestId(update), name, payload, sent };
 }
 
 function hashOf(runId: Uint8Array, key: string): Uint8Array {

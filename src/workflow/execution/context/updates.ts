@@ -7,14 +7,14 @@
  */
 import { optionsObject } from "../../../api/options.ts";
 import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../../errors/index.ts";
-import type { Outcome } from "../../../model/commands/command.ts";
+import type { Outcome, Update } from "../../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
 import type { RunExecutor } from "../executor.ts";
 import { NEVER, type Operation } from "../operation.ts";
 import { failedSagaIn } from "../run-ending.ts";
 import { countedAs, type Scope } from "../scope.ts";
-import type { ReceivedSignal } from "../signals.ts";
+import type { ReceivedSignal, SignalHandler } from "../signals.ts";
 import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { assertFunction, checkBoolean } from "./scope-operations.ts";
@@ -53,12 +53,45 @@ export function checkUpdateHandler(handler: object): void {
 export function handleUpdates(
   { executor, scope }: ScopeOperations,
   name: string,
-  { validate, handle, isExclusive }: UpdateHandling,
+  handling: UpdateHandling,
 ): void {
   if (executor.isDropped) return;
+  executor.signals.handle(name, handlerOf({ executor, scope }, name, handling), "update");
+}
+
+/** Answers the update that came with a run's start with a HandlerNotFoundError, unless the function is about to register a handler. */
+export async function maybeRefuseFirst(
+  executor: RunExecutor,
+  { name, isUnvalidated }: Update,
+): Promise<void> {
+  const { call, signals, operations } = executor;
+  const isKnown = (): boolean => signals.handlerOf(name, "update") !== null;
+  if (!isUnvalidated || !call.isCalled || !call.rules.refusesUnknownUpdates || isKnown()) return;
+  const scope = operations.root;
+  await executor.conditions.until(scope, () => !isOpeningVariables(executor));
+  if (isKnown()) return;
+  const error = handlerNotFound(executor, name);
+  const handling = { validate: undefined, handle: () => Promise.reject(error), isExclusive: false };
+  signals.passUpdate(name, handlerOf({ executor, scope }, name, handling));
+}
+
+function handlerNotFound({ run, signals }: RunExecutor, name: string): HandlerNotFoundError {
+  const call = `update ${JSON.stringify(name)}`;
+  return new HandlerNotFoundError({
+    workflowId: run.workflowId,
+    call,
+    known: signals.handled("update"),
+  });
+}
+
+function handlerOf(
+  { executor, scope }: Pick<ScopeOperations, "executor" | "scope">,
+  name: string,
+  { validate, handle, isExclusive }: UpdateHandling,
+): SignalHandler {
   const verdict =
     validate && ((received: ReceivedSignal) => verdictOn(executor, received, validate));
-  const handler = {
+  return {
     scope,
     validate,
     isExclusive,
@@ -80,7 +113,6 @@ export function handleUpdates(
       return answer(executor, scope, { ...received, outcome: fork?.keptAnswer(key) ?? outcome });
     },
   };
-  executor.signals.handle(name, handler, "update");
 }
 
 /** Creates the operation by which the leader validates an update. It resolves with the validator's error, or with undefined. */
@@ -190,8 +222,7 @@ export function validateUpdate(
   // A function that has not started yet may still register the handler.
   if (handler === null && executor.call.isCalled) {
     if (isOpeningVariables(executor)) return QUERY_NEXT_RUN;
-    const known = executor.signals.handled("update");
-    throw new HandlerNotFoundError({ workflowId, call: `update ${JSON.stringify(name)}`, known });
+    throw handlerNotFound(executor, name);
   }
   // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
   const isExclusive = handler?.isExclusive === true;

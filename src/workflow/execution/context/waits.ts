@@ -233,9 +233,15 @@ export class Conditions {
 
   /** Resolves in a turn of its own, once the current one has drained and no condition holds. */
   drained(scope: Scope): Promise<unknown> {
-    const work = { type: "wait" } as const;
-    this.#drained ??= new Operation({ key: "", name: "", scope, work, calledAt: 0 }, 0);
+    this.#drained ??= engineWait(scope);
     return this.#drained.promise;
+  }
+
+  /** Resolves in a turn of its own, once a predicate of the engine holds. */
+  until(scope: Scope, predicate: () => boolean): Promise<unknown> {
+    const operation = engineWait(scope);
+    this.add(operation, predicate);
+    return operation.promise;
   }
 
   /** Adds a condition. It is no longer evaluated once its operation is settled. */
@@ -270,6 +276,11 @@ export class Conditions {
     this.#drained = null;
     this.#waiting = [];
   }
+}
+
+/** Creates a wait that is no operation of the function. */
+function engineWait(scope: Scope): Operation {
+  return new Operation({ key: "", name: "", scope, work: { type: "wait" }, calledAt: 0 }, 0);
 }
 
 function isSettled({ operation }: Condition): boolean {

@@ -1,0 +1,99 @@
+/** Goal: a start and its update take effect together, once, or not at all. Method: workflows that count their steps, in every mode. */
+import { defineWorkflow, update } from "raftwork";
+import { expect } from "vitest";
+import { z } from "zod";
+import { errorOf } from "../support/promises.ts";
+import { CALL_MODES, describeModes, eventsOf, openIn, withQuickCluster } from "./modes.ts";
+
+const cents = z
+  .number()
+  .positive()
+  .transform((euros) => euros * 100);
+
+const wallet = defineWorkflow(
+  { name: "wallet", version: 1, updates: { topUp: update(cents), pay: update(cents) } },
+  async (ctx) => {
+    let balance = 0;
+    ctx.onUpdate("topUp", { handle: (_scoped, amount) => (balance += amount) });
+    ctx.onUpdate("pay", {
+      validate: (amount) => {
+        if (amount > balance) throw new RangeError("not covered");
+      },
+      handle: (_scoped, amount) => (balance -= amount),
+    });
+    ctx.onSignal("audit", (scoped) => scoped.sleep("2s"));
+    await ctx.waitForSignal("close");
+  },
+);
+
+const ada = { workflowId: "ada" };
+
+describeModes(withQuickCluster(CALL_MODES, "one call"), (mode, test) => {
+  test("one call to a short workflow starts one run, which answers it", async () => {
+    const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
+      ctx.onUpdate("receipt", { handle: () => "paid" });
+    });
+    await using runtime = await openIn(mode, [checkout]);
+    for (const updateId of ["a", undefined, "a"])
+      expect(await runtime.updateWithStart(checkout, { ...ada, updateId }, "receipt")).toBe("paid");
+    expect(await runtime.countRuns()).toBe(2);
+  });
+
+  test("an input that the schema refuses starts no run and terminates none", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    const replacing = { ...ada, ifRunning: "terminateExisting" } as const;
+    const refused = (): Promise<unknown> =>
+      errorOf(runtime.updateWithStart(wallet, replacing, "topUp", -1));
+    expect(await refused()).toMatchObject({ code: "ERR_VALIDATION_FAILED" });
+    expect(await runtime.countRuns()).toBe(0);
+    await runtime.startWorkflow(wallet, undefined, ada);
+    expect(await refused()).toMatchObject({ code: "ERR_VALIDATION_FAILED" });
+    expect((await runtime.listRuns()).runs).toMatchObject([{ status: "running" }]);
+  });
+
+  test("the schema changes the input once, for a new run and for an existing one", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    expect(await runtime.updateWithStart(wallet, ada, "topUp", 1)).toBe(100);
+    expect(await runtime.updateWithStart(wallet, ada, "topUp", 2)).toBe(300);
+  });
+
+  test("a new run validates the update in its turn, and an existing run before it is written", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    const pay = (): Promise<unknown> => errorOf(runtime.updateWithStart(wallet, ada, "pay", 1));
+    expect(await pay()).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
+    const { length } = await eventsOf(runtime.getRun("ada"));
+    expect(await pay()).toMatchObject({ code: "ERR_UPDATE_REFUSED" });
+    expect(await eventsOf(runtime.getRun("ada"))).toHaveLength(length);
+  });
+
+  test("a repetition with terminateExisting replaces no run", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    const start = { ...ada, updateId: "a", ifRunning: "terminateExisting" } as const;
+    expect(await runtime.updateWithStart(wallet, start, "topUp", 1)).toBe(100);
+    expect(await runtime.updateWithStart(wallet, start, "topUp", 1)).toBe(100);
+    expect(await runtime.countRuns()).toBe(1);
+  });
+
+  test("an update that the new run has no handler for is refused", async () => {
+    const deaf = defineWorkflow({ name: "deaf", version: 1 }, async (ctx) => ctx.sleep("1d"));
+    await using runtime = await openIn(mode, [deaf]);
+    expect(await errorOf(runtime.updateWithStart(deaf, ada, "typo"))).toMatchObject({
+      code: "ERR_HANDLER_NOT_FOUND",
+    });
+  });
+
+  test("an update to a run that is about to end goes to the next run", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    await runtime.updateWithStart(wallet, ada, "topUp", 1);
+    for (const name of ["audit", "close", "audit"]) await runtime.getRun("ada").signal(name);
+    await runtime.sleep(500);
+    expect(await runtime.updateWithStart(wallet, ada, "topUp", 2)).toBe(200);
+  });
+
+  test("an ended run is not replaced with ifClosed useExisting", async () => {
+    await using runtime = await openIn(mode, [wallet]);
+    await (await runtime.startWorkflow(wallet, undefined, ada)).terminate();
+    const call = runtime.updateWithStart(wallet, { ...ada, ifClosed: "useExisting" }, "topUp", 1);
+    expect(await errorOf(call)).toMatchObject({ code: "ERR_RUN_ENDED" });
+  });
+});
