@@ -1,5 +1,6 @@
 /** Temporary directories that are removed after the hooks which close what is in them. */
-import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { mkdtempSync, realpathSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, onTestFinished } from "vitest";
@@ -14,9 +15,10 @@ export function suiteDirectory(): string {
   return makeDirectory(afterAll);
 }
 
-function makeDirectory(onEnd: (remove: () => void) => void): string {
+function makeDirectory(onEnd: (remove: () => Promise<void>) => void): string {
   // Nodes report real paths, and the temporary directory of macOS is behind a link.
   const directory = realpathSync.native(mkdtempSync(join(tmpdir(), "raftwork-")));
-  onEnd(() => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  // Windows removes no open file. Unlike rmSync, this lets pending closes finish between its retries.
+  onEnd(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }));
   return directory;
 }
