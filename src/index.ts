@@ -77,6 +77,7 @@ export type {
   RunSummary,
   ScheduleDescription,
   ScheduledRun,
+  UnhandledMessage,
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type {

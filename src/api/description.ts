@@ -29,10 +29,12 @@ export type RunStatus =
  * - `retrying`: a step has failed three or more times and is being retried.
  * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended.
  * - `compensation`: it has ended and owes a compensation, and `failed` does not apply.
+ * - `messages`: it has ended with `unhandledMessages`, and neither of those applies; or it refuses messages because its history is full.
  */
 export type LookReason =
   | "failed"
   | "compensation"
+  | "messages"
   | "definition"
   | "blocked"
   | "paused"
@@ -126,6 +128,16 @@ export interface RunDescription extends RunSummary {
   readonly owedCompensations: readonly string[];
   /** In a fork: keys of the steps from after the failure whose results it keeps, although neither they nor the fork had an `afterFailure`. */
   readonly keptAfterFailure: readonly string[];
+  /** The messages that it had accepted but not handled when it failed or timed out. Empty once it is forked or dismissed. */
+  readonly unhandledMessages: readonly UnhandledMessage[];
+}
+
+/** A signal or an update that a run has not handled. */
+export interface UnhandledMessage {
+  readonly kind: "signal" | "update";
+  readonly name: string;
+  /** Index of its event in the history, which has the payload. */
+  readonly index: number;
 }
 
 /** One event in the history of a run. */

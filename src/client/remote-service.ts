@@ -286,6 +286,7 @@ export class RemoteService implements api.WorkflowService {
       // An older node sends none.
       metadata: run.metadata ?? {},
       owedCompensations: run.owedCompensations ?? [],
+      unhandledMessages: run.unhandledMessages ?? [],
       keptAfterFailure: run.keptAfterFailure ?? [],
     };
   }
@@ -349,8 +350,8 @@ export class RemoteService implements api.WorkflowService {
 
   async countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
     const counts: LookCounts = await this.#read({ parts: ["needs-look"] }, bounds);
-    // An older node sends no `compensation`.
-    return { ...counts, compensation: counts.compensation ?? 0 };
+    // An older node sends no `compensation` or `messages`.
+    return { ...counts, compensation: counts.compensation ?? 0, messages: counts.messages ?? 0 };
   }
 
   setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {

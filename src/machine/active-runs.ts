@@ -401,12 +401,17 @@ function nameOf(workflowName: string, debounceKey: string): string {
 /** A step that is being retried is reported from this many failed attempts on. */
 const TROUBLED_ATTEMPTS = 3;
 
+/** What an ended run can owe. */
+export type Debt = "compensation" | "messages";
+
 /** The troubled runs of one group. */
 export class TroubledRuns {
   /** Number of failed runs. */
   failed = 0;
-  /** Status keys of the other ended runs that owe a compensation. */
-  readonly owing: Set<string> = new Set();
+  /** Status keys of the other ended runs that owe something (owed.ts). */
+  readonly owing: Map<string, Debt> = new Map();
+  /** Active runs that have refused a message, because their histories are full. */
+  readonly full: Set<ActiveRun> = new Set();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
@@ -457,6 +462,7 @@ export class TroubledRuns {
   ended(run: ActiveRun): void {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
+    if (this.full.size > 0) this.full.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
   }
 }

@@ -24,10 +24,10 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { APPLIED, NOT_PENDING, NOT_REACHED } from "./batch-changes.ts";
 import { isReasonOfParent, moveChild, parentOf, settleChild } from "./children.ts";
 import type { ActiveRun, CommandResult, PendingOperation } from "./effects.ts";
-import { isWhole, recordsOf, startFork } from "./forks.ts";
+import { isWhole, startFork } from "./forks.ts";
 import { awaitChild } from "./operations.ts";
 import { entryOf } from "./run-events.ts";
-import { findRun, findTargetRun, type RunView, readHead } from "./run-view.ts";
+import { findRun, findTargetRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { startRun } from "./starts.ts";
 
 /** True for the placeholder of a child that is not adopted yet. */

@@ -4,7 +4,7 @@
  * Invariant: `attribute/` has exactly one key for each value in a run's row, and no other keys.
  */
 
-import type { AttributesSet } from "../model/commands/command.ts";
+import type { AttributesSet, RunStart } from "../model/commands/command.ts";
 import { RUN_FLAGS } from "../model/run-record.ts";
 import {
   type Attribute,
@@ -64,6 +64,18 @@ export function changeAttributes(
   const after = [...before.filter(({ name }) => !gone.has(name)), ...attributes];
   putAttributes(run, { before, after }, changes);
   run.setFlag("hasAttributes");
+}
+
+/** Replaces the attributes of a run whose function has not been called. */
+export function replaceAttributes(
+  run: MachineRun,
+  { searchable = [] }: RunStart,
+  changes: BatchChanges,
+): void {
+  const removed = attributesOf(changes, run).map(({ name }) => name);
+  if (removed.length + searchable.length === 0) return;
+  changeAttributes(run, { attributes: searchable, removed }, changes);
+  putRunRecord(run, changes);
 }
 
 /** Deletes the attributes of a run that is being deleted. */

@@ -3,7 +3,6 @@
  * first outcome. A rejected call changes nothing except that its outcome is recorded.
  */
 
-import { historyLimitStatus } from "../model/base/limits.ts";
 import type {
   CallCommand,
   Cancel,
@@ -28,6 +27,7 @@ import {
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, putRunRecord } from "./run-events.ts";
 import { findRun, targetRunNumber } from "./run-view.ts";
+import { refusesMessage } from "./unhandled.ts";
 
 /** Applies a call, or returns the first outcome of a repeated request. */
 export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): CommandResult {
@@ -104,7 +104,7 @@ function message(
   changes: BatchChanges,
 ): CallOutcome {
   if (run.is("closing")) return "closing";
-  if (historyLimitStatus(run, entry.command, entry.commandBytes) === "full") return "historyLimit";
+  if (refusesMessage(run, entry.command, entry.commandBytes, changes)) return "historyLimit";
   appendEvent(run, entry, changes);
   return "done";
 }

@@ -8,6 +8,7 @@
  */
 
 import { isChildKey } from "../model/base/operation-key.ts";
+import { rulesOf } from "../model/base/replay-rules.ts";
 import type { Command, Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
@@ -15,11 +16,9 @@ import {
   decodeRequestRecord,
   encodeRunRecord,
   RUN_FLAGS,
-  unpackHistory,
 } from "../model/run-record.ts";
-import { historyKey, type RunName, requestKey, runKey } from "../model/state/state-keys.ts";
+import { type RunName, requestKey, runKey } from "../model/state/state-keys.ts";
 import { readValue } from "../model/state/state-rows.ts";
-import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { changeAttributes } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
@@ -29,7 +28,7 @@ import { awaitChild, keepSettled, takeOverAttempts } from "./operations.ts";
 import { divideOwed, indexOwing, supersede } from "./owed.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
-import { findRun, type RunView, readHead } from "./run-view.ts";
+import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
 import { startRun } from "./starts.ts";
 
@@ -80,7 +79,7 @@ export function startFork(
   supersede(newest, changes);
   const { run, owed } = new Fork(command, source, changes).createRun(head);
   if (owed.length === 0) indexOwing(source, source, false, changes);
-  noteFork({ ...source, owed }, run, changes);
+  noteFork({ ...source, owed, unhandled: undefined }, run, changes);
   return run;
 }
 
@@ -144,6 +143,7 @@ class Fork {
       const isOver = command.type === "Update" && answered.has(command.requestId.join());
       recordEvent(run, isOver ? event : this.#takeOver(run, event), changes);
       this.#derive(run, event, waiting);
+      if (command.type === "UpdateCompleted") this.#inheritId(run, command.requestId, run.lastSeq);
     };
     for (const event of copied) record(event);
     if (copiedThrough > 0) recordEvent(run, this.#resume(run), changes);
@@ -258,12 +258,29 @@ class Fork {
       return event;
     }
     // A result already returned to a caller must not change, so this run's result gets its own id.
-    const keepsId = known === undefined || (isSameId && this.#repairs(known));
+    const isFree = known?.outcome !== "done" && (from.flags & RUN_FLAGS.freedIds) !== 0;
+    const keepsId = known === undefined || (isSameId && (isFree || this.#repairs(known)));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
     hold("update", requestId);
     if (keepsId) return event;
+    this.#inheritId(run, command.requestId);
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
     return entryOf({ ...command, requestId }, sentAt);
+  }
+
+  /** Retains the id of an answered update with this run, which outlives the source. `answerSeq` is that of its copy of the answer. */
+  #inheritId(run: MachineRun, requestId: Uint8Array, answerSeq?: number): void {
+    const changes = this.#changes;
+    const { workflowId, runNumber } = run;
+    const from = this.#source;
+    if (from.workflowId !== workflowId || !rulesOf(this.#command.start.rules).inheritsUpdateIds)
+      return;
+    const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
+    if (known?.kind !== "update" || known.outcome !== "done") return;
+    const isCopy = answerSeq !== undefined && known.runNumber === from.runNumber;
+    const moved = isCopy ? { runNumber, answerSeq, heldBy: undefined } : { heldBy: runNumber };
+    forgetRequest({ workflowId, requestId }, changes);
+    holdRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
   }
 
   /** True if the update failed in the run that this fork resumes. It may yet take effect. */
@@ -273,21 +290,6 @@ class Fork {
     const { command } = copyOf(this.#recordOf(answerSeq));
     return command.type === "UpdateCompleted" && command.outcome.type === "failure";
   }
-}
-
-/** Returns a function that reads a history by seq, even if the run ended in this batch. */
-export function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
-  const active = changes.runs.get(source.workflowId);
-  const tail = active?.runNumber === source.runNumber ? active.tail : null;
-  const isNew = source.closedAt === changes.machineTime;
-  const rowOf = (seq: number): Uint8Array => {
-    const key = historyKey(source, seq);
-    const row = tail?.row(seq) ?? (isNew ? changes.getAny(key) : changes.get(key));
-    invariant(row !== undefined, () => `event ${seq} of ${source.workflowId} is missing`);
-    return row;
-  };
-  const packed = source.isPacked ? unpackHistory(rowOf(source.endSeq ?? 0)) : null;
-  return (seq) => decodeHistoryRecord(packed?.[seq] ?? rowOf(seq));
 }
 
 /** The events that a fork can receive although they came after the copied ones, and those that a fork with an inheritance can. */

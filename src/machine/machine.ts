@@ -85,6 +85,7 @@ import {
 } from "./run-view.ts";
 import { applyStart } from "./starts.ts";
 import { type StreamedResult, streamedResult } from "./streams.ts";
+import { applyUnhandled } from "./unhandled.ts";
 
 export type { RunView };
 
@@ -157,6 +158,7 @@ export class Machine {
   restoreRun(run: NewRun): void {
     const added = this.#runs.add(run);
     if (added.is("exhausted")) this.#runs.troubled.classify(added);
+    if (added.is("full")) this.#runs.troubled.full.add(added);
     if (added.workflowName === SCHEDULE_WORKFLOW) {
       this.#runs.troubled.attributesChanged(added, attributesOf(this.#source, added));
     }
@@ -265,7 +267,7 @@ export class Machine {
   updateRequest({ workflowId, requestId }: RequestRef): RequestRecord | undefined {
     const key = requestKey(workflowId, requestId);
     const found = readValue(this.#state, key, decodeRequestRecord);
-    return found?.kind === "update" && found.outcome === "done" ? found : undefined;
+    return found?.kind === "update" && (found.outcome === "done" || found.kept) ? found : undefined;
   }
 
   /** Returns a pending operation with its last failure, or undefined if it is not pending. Reads the state. */
@@ -348,6 +350,8 @@ export class Machine {
         return applyDelete(command, changes);
       case "RunDismiss":
         return applyDismiss(command, changes);
+      case "RunUnhandled":
+        return applyUnhandled(command, changes);
       case "Retire":
         return applyRetire(command, changes);
       case "MemberJoin":

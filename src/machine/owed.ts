@@ -2,14 +2,16 @@
  * Owed compensations: a compensation that has failed is owed until it succeeds in a fork, or its run is dismissed or removed. The run
  * record has the keys. Only runs of replay rules 3 record which steps are compensations, so no other run owes any.
  *
- * Invariant: an ended run that owes one is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
+ * A run also owes the messages that it has not handled (unhandled.ts), until it is forked, dismissed or removed.
+ *
+ * Invariant: an ended run that owes anything is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
  */
 import { pathsAround, scopeOfKey } from "../model/base/operation-key.ts";
 import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
 import type { Checkpoint, Command } from "../model/commands/command.ts";
 import { isOpenFailure, type RunRecord } from "../model/run-record.ts";
 import { owedKey, type RunName, statusKey } from "../model/state/state-keys.ts";
-import type { MachineRun } from "./active-runs.ts";
+import type { Debt, MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { putRunRecord } from "./run-events.ts";
 import type { RunView } from "./run-view.ts";
@@ -27,18 +29,28 @@ export function noteCompensation(
   putRunRecord(run, changes);
 }
 
+/** Returns what a run owes, a compensation first; null if it owes nothing. */
+export function debtOf({ owed, unhandled }: Pick<RunRecord, "owed" | "unhandled">): Debt | null {
+  if (owed !== undefined) return "compensation";
+  return unhandled === undefined ? null : "messages";
+}
+
+/** The value in the index of a run that owes no compensation. */
+const ONLY_MESSAGES = Uint8Array.of(1);
+
 /** Adds an ended run to the index, or removes it. Does nothing if its record owes nothing. */
 export function indexOwing(
   run: RunName,
-  record: Pick<RunRecord, "status" | "startedAt" | "owed">,
+  record: Pick<RunRecord, "status" | "startedAt" | "owed" | "unhandled">,
   isOwing: boolean,
   changes: BatchChanges,
 ): void {
-  if (record.owed === undefined) return;
+  const debt = debtOf(record);
+  if (debt === null) return;
   const key = statusKey(run, record);
   if (isOwing) {
-    changes.runs.troubled.owing.add(key);
-    changes.put(owedKey(key), NO_VALUE);
+    changes.runs.troubled.owing.set(key, debt);
+    changes.put(owedKey(key), debt === "messages" ? ONLY_MESSAGES : NO_VALUE);
   } else if (changes.runs.troubled.owing.delete(key)) changes.remove(owedKey(key));
 }
 

@@ -2,6 +2,8 @@
  * Applies a run's own commands, which carry its run id and apply to no other run: outcomes, timers, attempts, calls to other runs, and
  * its end.
  */
+
+import { rulesOf } from "../model/base/replay-rules.ts";
 import {
   type Command,
   type RunComplete,
@@ -48,22 +50,24 @@ import {
 import { noteCompensation } from "./owed.ts";
 import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
-import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
+import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
 import { applyStart, carriedEvents, continueAsNew } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
+import { applyUnhandled } from "./unhandled.ts";
 
 /** A command issued by a run. It applies only while that run is active. */
 type OwnCommand = Exclude<
   Extract<Command, RunRef>,
-  RunStart | { readonly type: "RunDelete" | "RunDismiss" }
+  RunStart | { readonly type: "RunDelete" | "RunDismiss" | "RunUnhandled" }
 >;
 
 /** A type guard, so that no new entry is allocated: this is called for every checkpoint. */
 export function isOwn(entry: Entry): entry is Entry<OwnCommand> {
   const { command } = entry;
   const { type } = command;
-  return "runId" in command && type !== "RunStart" && type !== "RunDelete" && type !== "RunDismiss";
+  if (type === "RunDelete" || type === "RunDismiss" || type === "RunUnhandled") return false;
+  return "runId" in command && type !== "RunStart";
 }
 
 /** Applies a command to the active run that it names. */
@@ -197,12 +201,18 @@ function endByFunction(
     return NOT_REACHED;
   }
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
-  if (command.type === "RunFail" && command.unhandled !== undefined) {
-    const messages = carriedEvents(run, { ...command, kept: command.unhandled }, changes);
-    for (const { command: sent } of messages)
+  const { unhandled = [] } = command.type === "RunFail" ? command : {};
+  const unseen = { from: command.consumedThrough + 1, through: run.lastSeq };
+  const mayOwe = status === "failed" && (unhandled.length > 0 || unseen.from <= unseen.through);
+  const reports = mayOwe && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
+  if (unhandled.length > 0 && !reports) {
+    for (const { command: sent } of carriedEvents(run, { ...command, kept: unhandled }, changes))
       if (sent.type === "Signal" && sent.keepId === true) forgetRequest(sent, changes);
   }
   endRun(run, entry, status, changes);
+  const { workflowId, runNumber, runId } = run;
+  if (reports)
+    applyUnhandled({ workflowId, runNumber, runId, unhandled: [...unhandled, unseen] }, changes);
   return APPLIED;
 }
 

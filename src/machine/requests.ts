@@ -64,7 +64,7 @@ export function holdRequest(
 ): void {
   const run = changes.runs.get(workflowId);
   invariant(
-    run?.runNumber === record.runNumber,
+    run?.runNumber === (record.heldBy ?? record.runNumber),
     () => `${workflowId} has not accepted the request`,
   );
   changes.putReadable(
@@ -103,7 +103,7 @@ export function forgetRequest({ workflowId, requestId }: RequestRef, changes: Ba
   const key = requestKey(workflowId, requestId);
   const record = readValue(changes, key, decodeRequestRecord);
   if (record === undefined) return;
-  const { machineTime, runNumber, kept } = record;
+  const { machineTime, kept, heldBy: runNumber = record.runNumber } = record;
   changes.removeReadable(key);
   if (kept === true) changes.remove(heldKey({ workflowId, runNumber }, requestId));
   else changes.remove(requestTimeKey(machineTime, { workflowId, requestId }));

@@ -69,11 +69,10 @@ import { hasUnadopted, isUnadopted } from "./adoption.ts";
 import { forgetAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_REACHED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { recordsOf } from "./forks.ts";
-import { indexOwing } from "./owed.ts";
+import { debtOf, indexOwing } from "./owed.ts";
 import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./requests.ts";
 import { copyOf, endedKey } from "./run-events.ts";
-import { findRun, type RunView, readHead } from "./run-view.ts";
+import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { forgetStreams, type RowsLeft, rowsOfOneRetire } from "./streams.ts";
 
 /** A scan to run, in ascending key order. */
@@ -356,14 +355,19 @@ function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
   return forks;
 }
 
-/** Dismisses a run that has failed or owes a compensation. The first dismissal stays. */
+/** Dismisses a run that has failed or owes something. The first dismissal stays. */
 export function applyDismiss(command: RunDismiss, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
   const record = endedRecord(command, changes);
-  if (record !== undefined && (isOpenFailure(record) || record.owed !== undefined)) {
+  if (record !== undefined && (isOpenFailure(record) || debtOf(record) !== null)) {
     changes.putReadable(
       runKey(run),
-      encodeRunRecord({ ...record, dismissedAt: changes.machineTime, owed: undefined }),
+      encodeRunRecord({
+        ...record,
+        dismissedAt: changes.machineTime,
+        owed: undefined,
+        unhandled: undefined,
+      }),
     );
     changes.put(dismissalKey(run), new TextEncoder().encode(command.reason));
     if (isOpenFailure(record) && readHead(changes, run.workflowId).runNumber === run.runNumber)
@@ -452,7 +456,7 @@ function retireHeld(held: HeldRequests, changes: BatchChanges): void {
   for (const requestId of requestIds) {
     const key = requestKey(workflowId, requestId);
     const record = readValue(changes, key, decodeRequestRecord);
-    if (record?.kept !== true || record.runNumber !== runNumber) continue;
+    if (record?.kept !== true || (record.heldBy ?? record.runNumber) !== runNumber) continue;
     forgetRequest({ workflowId, requestId }, changes);
   }
 }

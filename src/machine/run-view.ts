@@ -1,15 +1,19 @@
-/** Finds runs: active ones in memory, all others in the state. */
+/** Finds runs and their events: active runs in memory, all others in the state. */
 import type { HistorySize } from "../model/base/limits.ts";
 import {
   decodeHead,
+  decodeHistoryRecord,
   decodeRunRecord,
+  type HistoryRecord,
   type RunRecord,
+  unpackHistory,
   type WorkflowHead,
 } from "../model/run-record.ts";
-import { headKey, type RunName, runKey } from "../model/state/state-keys.ts";
+import { headKey, historyKey, type RunName, runKey } from "../model/state/state-keys.ts";
 import { type RowSource, readValue } from "../model/state/state-rows.ts";
+import { invariant } from "../util/assert.ts";
 import type { ActiveRuns } from "./active-runs.ts";
-import type { KnownIds } from "./batch-changes.ts";
+import type { BatchChanges, KnownIds } from "./batch-changes.ts";
 import { runningRecord } from "./run-events.ts";
 
 /** An active or ended run as stored in the state. */
@@ -96,4 +100,19 @@ export function findRemainingRun(source: RunSource, workflowId: string): RunView
     if (run !== undefined) return run;
   }
   return undefined;
+}
+
+/** Returns a function that reads a history by seq, even if the run ended in this batch. */
+export function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
+  const active = changes.runs.get(source.workflowId);
+  const tail = active?.runNumber === source.runNumber ? active.tail : null;
+  const isNew = source.closedAt === changes.machineTime;
+  const rowOf = (seq: number): Uint8Array => {
+    const key = historyKey(source, seq);
+    const row = tail?.row(seq) ?? (isNew ? changes.getAny(key) : changes.get(key));
+    invariant(row !== undefined, () => `event ${seq} of ${source.workflowId} is missing`);
+    return row;
+  };
+  const packed = source.isPacked ? unpackHistory(rowOf(source.endSeq ?? 0)) : null;
+  return (seq) => decodeHistoryRecord(packed?.[seq] ?? rowOf(seq));
 }

@@ -5,7 +5,7 @@
 
 import { historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
-import { firstMessage } from "../model/commands/call-commands.ts";
+import { firstMessage, joinedStart } from "../model/commands/call-commands.ts";
 import {
   type Command,
   type QueueEntry,
@@ -37,7 +37,7 @@ import {
 import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
-import { assignAttributes, attributesOf } from "./attributes.ts";
+import { assignAttributes, attributesOf, replaceAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { handleCancel } from "./calls.ts";
 import { inheritChildren, linkToParent, parentOf } from "./children.ts";
@@ -67,6 +67,7 @@ import {
 } from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
 import { decideStart, startResult } from "./start-policy.ts";
+import { refusesMessage } from "./unhandled.ts";
 
 /** Starts a run or reports the existing one. A repeated request gets its first outcome. */
 export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): CommandResult {
@@ -213,7 +214,7 @@ function replace(workflowId: string, changes: BatchChanges): void {
   endRun(run, entryOf(command, changes.machineTime), "terminated", changes);
 }
 
-// Debounce: a start that finds its run still waiting replaces input and metadata, and restarts the wait.
+// Debounce: a start that finds its run still waiting replaces input, metadata and attributes, and restarts the wait.
 
 /** Joins a later start to a waiting run. Returns null if no run is waiting or the start is not debounced. */
 function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult["outcome"] | null {
@@ -239,8 +240,11 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const limits = { historyEventsMax, historyBytesMax };
   if (historyLimitStatus(run, limits, commandBytes) === "full") return "historyLimit";
   const isOtherVersion = first !== null && first.workflowVersion !== command.workflowVersion;
+  const joined = first && joinedStart(first, command);
+  if (joined && !joined.forkedFrom && rulesOf(joined.rules).debouncesAttributes)
+    replaceAttributes(run, joined, changes);
   // A fork keeps its input, and so its version.
-  if (isOtherVersion && first.forkedFrom === undefined) changeVersion(run, first, command, changes);
+  if (isOtherVersion && joined && !joined.forkedFrom) changeVersion(run, joined, command, changes);
   else restartWait(run, waiting, entry, changes);
   return deliverToFound(command, changes);
 }
@@ -424,7 +428,7 @@ function deliverToFound(start: RunStart, changes: BatchChanges): StartResult["ou
   if (run.is("closing")) return "closing";
   const { historyEventsMax = 0, historyBytesMax = 0 } = start;
   const limits = { historyEventsMax, historyBytesMax };
-  if (historyLimitStatus(run, limits, message.payload.length) === "full") return "historyLimit";
+  if (refusesMessage(run, limits, message.payload.length, changes)) return "historyLimit";
   deliver(run, start, message, changes);
   return "existing";
 }

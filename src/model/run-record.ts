@@ -68,6 +68,8 @@ export interface RunRecord {
   readonly startedSteps?: readonly string[] | undefined;
   /** Keys of the compensations that it owes (machine/owed.ts); never empty. @defaultValue none */
   readonly owed?: readonly string[] | undefined;
+  /** Seqs of the messages that it owes, because it failed or timed out without handling them; never empty. @defaultValue none */
+  readonly unhandled?: readonly number[] | undefined;
 }
 
 /** A pending operation: a timer (`attempt` 0), or a step during or between attempts. */
@@ -107,6 +109,8 @@ export interface RequestRecord {
   readonly status: RunStatusName | null;
   /** It is retained as long as its run, instead of for the dedupe window. @defaultValue false */
   readonly kept?: boolean | undefined;
+  /** Number of a fork that it is retained with instead. @defaultValue none */
+  readonly heldBy?: number | undefined;
   /** Seq of the event with its result. @defaultValue none yet */
   readonly answerSeq?: number | undefined;
   /** Workflow id of the run, if a start found a run with a different id than its own. */
@@ -156,6 +160,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     dismissedAt: record.dismissedAt ?? null,
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
     owed: record.owed === undefined ? null : [...record.owed],
+    unhandled: record.unhandled === undefined ? null : [...record.unhandled],
   }).finish(UNTIL_SAVED);
 }
 
@@ -185,6 +190,9 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     ...(dismissedAt === null ? null : { dismissedAt }),
     ...(wire.startedSteps.length > 0 ? { startedSteps: wire.startedSteps } : null),
     ...(wire.owed.length > 0 ? { owed: wire.owed } : null),
+    ...(wire.unhandled.length > 0
+      ? { unhandled: wire.unhandled.map((seq) => uint64(seq, "RunRecord.unhandled")) }
+      : null),
   };
 }
 
@@ -260,6 +268,7 @@ export function encodeRequestRecord(record: RequestRecord): Uint8Array {
     status: status === null ? null : RUN_STATUSES.indexOf(status),
     kept: record.kept === true ? true : null,
     answerSeq: record.answerSeq ?? null,
+    heldBy: record.heldBy ?? null,
     workflowId: record.workflowId ?? null,
   }).finish(UNTIL_SAVED);
 }
@@ -269,6 +278,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
   const wire = decodeWith("RequestRecord", () => raftwork.RequestRecord.decode(encoded));
   const outcome = choice(REQUEST_OUTCOMES, wire.outcome, "RequestRecord.outcome");
   const status = choice(RUN_STATUSES, wire.status, "RequestRecord.status");
+  const heldBy = someUint64(wire.heldBy, "RequestRecord.heldBy");
   const answerSeq = someUint64(wire.answerSeq, "RequestRecord.answerSeq");
   return {
     machineTime: uint64(wire.machineTime, "RequestRecord.machineTime"),
@@ -277,6 +287,7 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
     runNumber: uint64(wire.runNumber, "RequestRecord.runNumber"),
     status: outcome === "closed" ? status : null,
     ...(flag(wire.kept, "RequestRecord.kept") ? { kept: true } : null),
+    ...(heldBy === null ? null : { heldBy }),
     ...(answerSeq === null ? null : { answerSeq }),
     ...(wire.workflowId ? { workflowId: text(wire.workflowId, "RequestRecord.workflowId") } : null),
   };
@@ -523,6 +534,10 @@ export const RUN_FLAGS = {
   hasFailureHandler: 512,
   /** A call is deleting it with other runs. A fork of it would do the work of its children again. */
   deleting: 1024,
+  /** It has ended, and the ids of its unhandled messages have been freed. */
+  freedIds: 2048,
+  /** It has refused a message, because its history is full. */
+  full: 4096,
 } as const;
 
 /** The name of a flag. */

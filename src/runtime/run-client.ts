@@ -233,7 +233,12 @@ export class RunClient implements WorkflowClient {
       const found = describeValue(start);
       throw new InvalidArgumentError({ field: "updateWithStart: start", expected, found });
     }
-    const { input: startInput, updateId = this.#uuid(), ...given } = start;
+    const { requestId = this.#options.ids.id16() } = this.#options;
+    const {
+      input: startInput,
+      updateId = Buffer.from(requestId).toString("hex"),
+      ...given
+    } = start;
     const options = { ...given, ifClosed: given.ifClosed ?? "startNew" };
     const { callTimeout, abortSignal } = options;
     const accepted = await this.startWith(workflow, startInput, options, {

@@ -66,6 +66,7 @@ export interface BulkAnswer {
 const REASONS = {
   failed: "failed",
   compensation: "owes a compensation",
+  messages: "unhandled messages",
   retrying: "retrying",
   paused: "paused, out of attempts",
   blocked: "blocked",

@@ -62,9 +62,15 @@ const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", 
 
 /** Returns the status of a run at `now`, which is machine time in ms. */
 export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
-  if (run.needsLook === "compensation") {
+  if (run.needsLook === "compensation" || run.needsLook === "messages") {
+    const unhandled =
+      run.status === "running" ? "refuses messages, its history is full" : "has unhandled messages";
     const { text } = summarizeStatus({ ...run, needsLook: null }, now);
-    return { mark: "look", text: `${text}; owes a compensation`, cause: null };
+    return {
+      mark: "look",
+      text: `${text}; ${run.needsLook === "messages" ? unhandled : "owes a compensation"}`,
+      cause: null,
+    };
   }
   const { rootCause: cause, startedAt, closedAt } = run;
   const length = lengthText((closedAt ?? now) - startedAt);
@@ -113,9 +119,12 @@ export function forkTexts(
   return [...(names.length > 0 ? [kept] : []), ...(run.forkFrom === undefined ? [] : [advice])];
 }
 
-/** Returns a line for each compensation that a run owes, with what to do about it. */
+/** Returns a line for each compensation that a run owes and one for its unhandled messages, with what to do about it. */
 export function owedTexts(
-  run: Pick<RunDescription, "workflowId" | "runNumber" | "status" | "owedCompensations">,
+  run: Pick<
+    RunDescription,
+    "workflowId" | "runNumber" | "status" | "owedCompensations" | "unhandledMessages"
+  >,
 ): string[] {
   // An older node sends none.
   const owed = run.owedCompensations ?? [];
@@ -129,7 +138,14 @@ export function owedTexts(
         : `${retry}: raftwork fork ${name} --from ${quoted(key)}`;
     return `Owes the compensation ${operationName(key).name}. ${advice}`;
   });
-  return owed.length > lines.length ? [...lines, `and ${owed.length - lines.length} more`] : lines;
+  if (owed.length > lines.length) lines.push(`and ${owed.length - lines.length} more`);
+  const all = run.unhandledMessages ?? [];
+  const shown = all
+    .slice(0, OWED_SHOWN_MAX)
+    .map((one) => `${one.kind} ${one.name} (event ${one.index})`);
+  if (all.length > shown.length) shown.push(`and ${all.length - shown.length} more`);
+  const advice = `Handle them with: raftwork fork ${name}. Or send them again, then: raftwork dismiss ${name}`;
+  return all.length === 0 ? lines : [...lines, `Has not handled: ${shown.join(", ")}. ${advice}`];
 }
 
 function runningOf(run: StatusInput, now: number): StatusSummary {

@@ -430,6 +430,8 @@ export class WorkflowGroup {
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
       targetRun: (target) => applyLoop.machine.targetRun(target),
       checkSettlement: (...settlement) => this.calls.queries.checkSettlement(...settlement),
+      admit: (call) =>
+        this.calls.unhandled.concerns(call) ? this.calls.unhandled.admit(call) : call,
       steps: this.#stepDependencies(),
       listener,
       onFatal: options.onFatal,

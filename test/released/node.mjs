@@ -176,6 +176,8 @@ const opened = WorkflowRuntime.open({
     tenant,
     landlord,
     spread,
+    ledger,
+    checkout,
     ...graphs(),
   ],
   logLevel: "warn",
@@ -217,6 +219,25 @@ async function entities() {
   return [alert, guarded, guardian, wallet];
 }
 
+/** An entity whose bookings wait behind `hold`, which is decided by a signal. */
+const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
+  const handle = async (scoped, id) => {
+    if (id === "hold" && !(await scoped.waitForSignal("decide"))) throw new Error("refused");
+    await scoped.step("book", effect(ctx, id));
+    return id;
+  };
+  ctx.onSignal("book", { exclusive: true, handle });
+  ctx.onUpdate("book", { exclusive: true, handle });
+  await ctx.waitForSignal("close");
+});
+
+/** Ends as soon as it has charged. */
+const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
+  const charged = ctx.step("charge", effect(ctx, "charge"));
+  ctx.onUpdate("book", { handle: async (_scoped, id) => charged.then(() => id) });
+  await charged;
+});
+
 let hasEntities = false;
 
 const CALLS = {
@@ -227,6 +248,19 @@ const CALLS = {
   },
   book: async (runtime, updateId) =>
     (await runtime.getRun("wallet").startUpdate("book", { input: 1, updateId })).result(),
+  signalWithStart: async (runtime, workflowId, signalId) => {
+    const signal = { name: "book", payload: signalId, signalId };
+    await runtime.startWorkflow(ledger, undefined, { workflowId, signal });
+  },
+  updateWithStart: (runtime, name, workflowId, updateId) =>
+    runtime.updateWithStart({ ledger, checkout }[name], { workflowId, updateId }, "book", updateId),
+  acceptUpdate: async (runtime, workflowId, updateId) => {
+    await runtime.getRun(workflowId).startUpdate("book", { input: updateId, updateId });
+  },
+  needsLook: async (runtime) =>
+    (await runtime.listRuns({ needsLook: true })).runs.map(
+      (run) => `${run.workflowId} ${run.needsLook}`,
+    ),
   recordHistory: async (runtime, workflowId) => {
     const testing = await import(pathToFileURL(join(build, exports["./testing"].default)).href);
     return testing.recordHistory(runtime.getRun(workflowId).history());

@@ -12,6 +12,7 @@ const NOTHING: LookCounts = {
   retrying: 0,
   schedule: 0,
   compensation: 0,
+  messages: 0,
 };
 
 /** Five attempts in four minutes. */

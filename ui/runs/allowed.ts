@@ -32,7 +32,7 @@ export function allows(run: RunRow, action: RunAction): boolean {
   const { status, waitingFor, pendingOperations, forkFrom } = run;
   const isPaused = waitingFor === "paused";
   if (action === "fork") return status === "failed" || forkFrom !== undefined;
-  if (action === "dismiss") return run.needsLook === "failed" || run.needsLook === "compensation";
+  if (action === "dismiss") return run.status !== "running" && run.needsLook !== null;
   if (action === "delete") return status !== "running" && isAdmin.value;
   if (action === "rerun") return status !== "running";
   if (status !== "running") return false;

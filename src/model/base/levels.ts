@@ -53,4 +53,6 @@ export const LEVELS = {
   wholeDeletes: 5,
   /** `ForkInheritance.checks`. Older members would write the start without them, and not block the fork. */
   forkChecks: 5,
+  /** RunUnhandled, which frees the ids of the messages that an ended run has not handled. */
+  unhandledMessages: 5,
 } as const;

@@ -62,6 +62,12 @@ const RULE_VERSIONS = {
   refusesUnknownUpdates: 3,
   /** An exclusive handler whose scope ends still gets the messages that were waiting for it. They would be lost. */
   drainsEndedScopes: 3,
+  /** A run that fails with unhandled messages frees all their ids and needs attention, as does one that refuses messages because it is full. */
+  reportsUnhandled: 3,
+  /** A fork retains the ids of the updates that its source has answered, so that they outlive the source. */
+  inheritsUpdateIds: 3,
+  /** A debounced start replaces the attributes with the input, which they describe. */
+  debouncesAttributes: 3,
 } as const;
 
 /** The rules of one version, by name. */

@@ -1,6 +1,7 @@
 /** External calls and their encodings: commands whose outcome a caller waits for. Each has a request id for deduplication. */
 
 import { raftwork } from "../../gen/raftwork.js";
+import { rulesOf } from "../base/replay-rules.ts";
 import { type Attribute, attributeFromWire, attributeToWire } from "../state/attribute.ts";
 import { type MessageCodec, messageCodec, optional } from "../wire/message-codec.ts";
 import {
@@ -511,6 +512,14 @@ export function firstMessage(start: RunStart): Signal | Update | undefined {
     historyBytesMax: 0,
     ...(requestId === null ? null : { keepId: true }),
   };
+}
+
+/** Returns a run's start as a later one has changed it, which arrived before the function was called. A fork keeps its own. */
+export function joinedStart(first: RunStart, later: RunStart): RunStart {
+  if (first.forkedFrom !== undefined) return first;
+  const { attributes, searchable } = rulesOf(first.rules).debouncesAttributes ? later : first;
+  const { input, metadata, trace } = later;
+  return { ...first, input, metadata, trace, attributes, searchable };
 }
 
 function terminateToWire(command: Terminate): raftwork.Terminate.$Properties {

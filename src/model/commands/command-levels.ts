@@ -25,6 +25,8 @@ export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   ...inLevel(4, [42, 43]),
   // 39 EnvironmentSet.
   ...inLevel(4, [39]),
+  // 44 RunUnhandled.
+  ...inLevel(5, [44]),
 ]);
 
 function inLevel(level: number, numbers: readonly number[]): [number, number][] {

@@ -28,6 +28,7 @@ import {
   type Retire,
   type RunDelete,
   type RunDismiss,
+  type RunUnhandled,
 } from "./group-commands.ts";
 import { type ClusterRelease, type EnvironmentSet, HOLD_FORMS } from "./hold.ts";
 import { type Admit, QUEUE_FORMS, type QueueSet } from "./queue-commands.ts";
@@ -161,6 +162,7 @@ export type Command =
   | Retire
   | RunDelete
   | RunDismiss
+  | RunUnhandled
   | MemberChange;
 
 /** Key of the run timeout. When this timer fires, the run ends as timed out. No user operation can have this key. */

@@ -8,6 +8,7 @@ import { commandForm, type FormsOf, tableForm } from "./command-form.ts";
 import { commandLevelFromWire } from "./command-levels.ts";
 import { LABELS } from "./members.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "./published.ts";
+import { rangesFromWire, type SeqRange } from "./run-commands.ts";
 
 /** Part of the history of an ended run. The part with the last event also deletes the run. */
 export interface RetiredRun {
@@ -70,6 +71,13 @@ export interface RunDelete extends EndedRunCall {
 export interface RunDismiss extends EndedRunCall {
   readonly type: "RunDismiss";
   readonly reason: string;
+}
+
+/** Names the messages that an ended run has not handled. The leader finds them by replaying the run. */
+export interface RunUnhandled extends Omit<EndedRunCall, "requestId"> {
+  readonly type: "RunUnhandled";
+  /** Includes the start, seq 0, if the function was never called. */
+  readonly unhandled: readonly SeqRange[];
 }
 
 const ENDED_RUN_FIELDS = { workflowId: name, runNumber: uint64, runId: id, requestId: id };
@@ -184,7 +192,7 @@ function atMost<T>(limit: number, items: readonly T[] | null | undefined, field:
 }
 
 /** Encodings of the group commands, by type. */
-export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | MemberChange> = {
+export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | RunUnhandled | MemberChange> = {
   RunDelete: tableForm(42, "RunDelete", {
     ...ENDED_RUN_FIELDS,
     held: (wire, field) =>
@@ -196,6 +204,12 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | MemberChange
     isDecided: optional(flag),
   }),
   RunDismiss: tableForm(43, "RunDismiss", { ...ENDED_RUN_FIELDS, reason: text }),
+  RunUnhandled: tableForm(44, "RunUnhandled", {
+    workflowId: name,
+    runNumber: uint64,
+    runId: id,
+    unhandled: (wire) => rangesFromWire(wire as raftwork.SeqRange.$Properties[]),
+  }),
   Retire: commandForm(23, "retire", {
     message: raftwork.Retire,
     toWire: ({ runs, requests, requestsBefore, held = [] }: Retire) => ({

@@ -126,7 +126,7 @@ export interface RunFail extends RunRef, SeenHistory {
   readonly failure: Failure;
   /** `cancelled`: it threw because cancellation was requested. @defaultValue "failed" */
   readonly kind?: "failed" | "cancelled" | undefined;
-  /** Messages that no handler got. Their signal ids are free again. Needs level 4. */
+  /** Messages that no handler got. Their ids are free again. Needs level 4. */
   readonly unhandled?: readonly SeqRange[] | undefined;
   /** Keys of the operations whose errors are the failure or its causes. Needs the rule `recordsCalls`. */
   readonly failedBy?: readonly string[] | undefined;

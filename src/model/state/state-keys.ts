@@ -23,7 +23,7 @@
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value
  * status/<status>0                                    fence after the runs of a status; no value
  * dismissal/<workflow id>NUL<run number>              reason for which a run was dismissed, in UTF-8
- * owed/<key under status/>                            ended runs that owe a compensation; no value
+ * owed/<key under status/>                            ended runs that owe a compensation (no value) or only messages (one byte)
  * attributes/<workflow id>NUL<run number>             attributes of a run
  * attribute/<name>NUL<value>NUL<started at>/<workflow id>NUL<run number>   runs by attribute and start; no value
  * closed/<closed at>/<workflow id>NUL<run number>     ended runs by their end; no value

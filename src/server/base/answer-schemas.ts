@@ -131,6 +131,7 @@ const rowEntries = {
     v.picklist([
       "failed",
       "compensation",
+      "messages",
       "definition",
       "blocked",
       "paused",
@@ -204,6 +205,9 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
   owedCompensations: v.array(v.string()),
+  unhandledMessages: v.array(
+    v.object({ kind: v.picklist(["signal", "update"]), name: v.string(), index: v.number() }),
+  ),
   keptAfterFailure: v.array(v.string()),
   stack,
   parent: v.nullable(v.object(runName)),

@@ -130,7 +130,7 @@ export class BulkOperation {
         action === "retry"
           ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
           : needsLook === "failed" ||
-            (needsLook === "compensation" && action === "dismiss") ||
+            (action === "dismiss" && (needsLook === "compensation" || needsLook === "messages")) ||
             (action === "fork" && reader.mismatchOf(name) !== null);
       const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {

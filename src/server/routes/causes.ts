@@ -72,6 +72,7 @@ const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
 const REASONS = [
   "failed",
   "compensation",
+  "messages",
   "definition",
   "blocked",
   "paused",

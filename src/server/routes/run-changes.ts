@@ -214,7 +214,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/dismiss",
     role: "operate",
     summary:
-      "Marks a run that has failed or owes a compensation as needing no attention, and keeps it",
+      "Marks a run that has failed, owes a compensation or has unhandled messages as needing no attention, and keeps it",
     idempotencyKey: ONCE,
     query,
     body: reasonBody,

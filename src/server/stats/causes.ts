@@ -137,7 +137,7 @@ export class Causes {
     };
     await this.#forEach("running", add);
     const { owing } = node.core.group.reader.state.machine.troubled;
-    await node.inSlices([...owing], (key) => add(parseStatusKey(key)));
+    await node.inSlices([...owing.keys()], (key) => add(parseStatusKey(key)));
     const bySize = (one: Group, other: Group): number =>
       other.runs.length - one.runs.length || compareUtf8(one.key, other.key);
     const largest = new Set(await firstOf(node, groups.values(), CAUSES_MAX, bySize));

@@ -503,7 +503,11 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   await restoreQueues(machine, disk);
   machine.restoreFailed(await countFailed(disk));
   for await (const page of disk.scan(allOwing()))
-    for (const { key } of page) machine.troubled.owing.add(key.slice(owedKey("").length));
+    for (const { key, value } of page)
+      machine.troubled.owing.set(
+        key.slice(owedKey("").length),
+        value.length > 0 ? "messages" : "compensation",
+      );
 }
 
 /** Restores the settings of queues, and the start times of their runs. */

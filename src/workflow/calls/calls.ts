@@ -106,7 +106,8 @@ import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
 import type { EventVisitor, RunReader } from "./run-reader.ts";
 import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
 import { StreamCalls } from "./stream-calls.ts";
-import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
+import { UnhandledCalls } from "./unhandled-calls.ts";
+import { hasUpdate, UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
 
 interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly ids: IdSource;
@@ -129,6 +130,8 @@ export class GroupCalls implements WorkflowService {
   readonly updates: UpdateCalls;
   /** Writes and reads of the streams of steps. */
   readonly streams: StreamCalls;
+  /** The leader's checks for messages that a run has not handled. */
+  readonly unhandled: UnhandledCalls;
   readonly #gate: UpdateGate;
   readonly #options: GroupCallsOptions;
   readonly #startOptions: StartCallOptions;
@@ -143,11 +146,12 @@ export class GroupCalls implements WorkflowService {
     this.#startOptions = {
       ...options,
       propose: (bounds, proposal) => this.#propose(bounds, proposal),
-      accept: (command) => this.accept(command),
+      acceptOf: (command) => this.#acceptOf(command),
       ended: (run, bounds) => this.ending(run, bounds),
     };
     this.waits = new RunWaits(options);
     this.queries = new QueryCalls(options);
+    this.unhandled = new UnhandledCalls(options, this.queries);
     this.updates = new UpdateCalls(options);
     this.streams = new StreamCalls({
       ...this.#readDependencies,
@@ -402,7 +406,7 @@ export class GroupCalls implements WorkflowService {
    * @throws {MalformedBytesError} when the bytes are not a call.
    */
   accept(command: Uint8Array): Promise<Forwarded> {
-    return acceptCall(command, this.#options, this.#gate);
+    return acceptCall(command, this.#options, { gate: this.#gate, unhandled: this.unhandled });
   }
 
   /** Called when an event is appended to the history of a run that continues. */
@@ -416,6 +420,7 @@ export class GroupCalls implements WorkflowService {
     this.waits.runEnded(ended);
     this.streams.runEnded(ended.run);
     this.updates.runEnded(ended);
+    this.unhandled.runEnded(ended);
   }
 
   /** The state was replaced by a snapshot. */
@@ -482,12 +487,19 @@ export class GroupCalls implements WorkflowService {
     return this.#propose<void>(bounds, {
       encode: (knownLevel) => encodeCall(command, knownLevel),
       request: command,
-      accept: command.type === "Update" ? (encoded) => this.accept(encoded) : undefined,
+      accept: this.#acceptOf(command),
       name: `${called.name} of ${JSON.stringify(command.workflowId)}`,
       answer: (result) => {
         checkCallResult({ ...called, limits: historyLimits }, result, applyLoop.machine);
       },
     });
+  }
+
+  /** Returns how this node takes its own call if it leads; undefined if the call is simply proposed. */
+  #acceptOf(call: CallCommand | RunStart): ProposedCallOptions<never>["accept"] {
+    return hasUpdate(call) || this.unhandled.concerns(call)
+      ? (encoded) => this.accept(encoded)
+      : undefined;
   }
 
   #propose<T>(bounds: WaitBounds, options: ProposedCallOptions<T>): Promise<T> {
@@ -565,7 +577,7 @@ interface StartCallOptions {
   readonly historyLimits: HistoryLimits;
   readonly scheduler: Scheduler;
   readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
-  readonly accept: (command: Uint8Array) => Promise<Forwarded>;
+  readonly acceptOf: (start: RunStart) => ProposedCallOptions<never>["accept"];
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
@@ -646,7 +658,7 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
 async function startOrJoin(
   start: StartCall,
   bounds: CallBounds,
-  { scheduler, propose, accept, ended }: StartCallOptions,
+  { scheduler, propose, acceptOf, ended }: StartCallOptions,
 ): Promise<StartAnswer> {
   const { request, name } = start;
   const until = scheduler.now() + bounds.timeoutMs;
@@ -659,7 +671,7 @@ async function startOrJoin(
       request,
       name,
       encode: (knownLevel) => start.encode(knownLevel),
-      accept: request.update && accept,
+      accept: acceptOf(request),
       answer: (outcome) => outcome,
     });
     if (result.type !== "start" || result.outcome !== "closing") return start.answer(result);

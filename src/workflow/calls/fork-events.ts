@@ -2,6 +2,7 @@
 
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import {
   type Command,
@@ -226,8 +227,7 @@ export async function readSourceHistory(
       // Each start that arrived before the function was called replaced input, metadata and trace.
       if (command.type === "RunStart") {
         const first: RunStart = start ?? command;
-        const { metadata, trace } = first.forkedFrom === undefined ? command : first;
-        start = { ...first, input: command.input, metadata, trace };
+        start = { ...joinedStart(first, command), input: command.input };
       }
       const isFork = start?.forkedFrom?.inherited !== undefined;
       const maker = start?.forkedFrom?.dice.find(({ before }) => event.seq <= before) ?? run;

@@ -126,12 +126,14 @@ async function checkOtherForks(run: RunView, options: RelativesOptions): Promise
       from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
   }
-  for (const { seq: index, signalId: requestId } of (await readSourceHistory(run, reader)).events) {
-    const sent =
-      requestId && applyLoop.machine.requestResult({ type: "Signal", workflowId, requestId });
+  for (const { seq: index, signalId, updateId } of (await readSourceHistory(run, reader)).events) {
+    const [type, requestId] = updateId
+      ? (["Update", updateId] as const)
+      : (["Signal", signalId] as const);
+    const sent = requestId && applyLoop.machine.requestResult({ type, workflowId, requestId });
     if (sent?.type !== "call" || sent.outcome !== "done" || forks.has(sent.runNumber)) continue;
     if (sent.runNumber <= run.runNumber) continue;
-    const unclear = `one of its signals was sent again to run ${sent.runNumber}`;
+    const unclear = `one of its ${updateId ? "updates" : "signals"} was sent again to run ${sent.runNumber}`;
     throw new ForkRefusedError({ workflowId, index, unclear });
   }
 }

@@ -7,6 +7,7 @@
 import type { LookCounts, LookReason } from "../../api/description.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
+import { debtOf } from "../../machine/owed.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import type { Command, Failure } from "../../model/commands/command.ts";
 import { isPublished } from "../../model/commands/published.ts";
@@ -49,7 +50,7 @@ export class NeedsAttention {
   reasonOf(run: RunView): LookReason | null {
     const { machine } = this.#options;
     if (isOpenFailure(run) && machine.isNewest(run)) return "failed";
-    if (run.status !== "running") return run.owed === undefined ? null : "compensation";
+    if (run.status !== "running") return debtOf(run);
     const active = machine.activeRun(run.workflowId);
     return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
   }
@@ -60,12 +61,15 @@ export class NeedsAttention {
     if (runStatus.waitingFor(active) === "blocked") return "blocked";
     if (machine.troubled.exhausted.has(active)) return "paused";
     if (machine.troubled.retrying.has(active)) return "retrying";
+    if (machine.troubled.full.has(active)) return "messages";
     return this.#blocking.has(active) ? "schedule" : null;
   }
 
-  /** Runs whose only reason is that they block a schedule. */
-  #onlyBlocking(): ActiveRun[] {
-    return [...this.#blocking.keys()].filter((run) => this.#reasonOfActive(run) === "schedule");
+  /** Returns the active runs whose first reason is that they block a schedule, or that they are full. */
+  #having(reason: "schedule" | "messages"): ActiveRun[] {
+    const runs =
+      reason === "schedule" ? this.#blocking.keys() : this.#options.machine.troubled.full;
+    return [...runs].filter((run) => this.#reasonOfActive(run) === reason);
   }
 
   /** Describes the error that causes the reason. */
@@ -77,6 +81,10 @@ export class NeedsAttention {
     }
     if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
     if (reason === "compensation") return "A compensation has failed, so its saga is not undone";
+    if (reason === "messages")
+      return run.status === "running"
+        ? "Its history is full, so it refuses messages"
+        : "It has ended without handling messages that it had accepted";
     if (reason === "schedule") {
       const active = this.#options.machine.activeRun(run.workflowId);
       const scheduleId = JSON.stringify(active && this.#blocking.get(active));
@@ -90,7 +98,8 @@ export class NeedsAttention {
   counts(): LookCounts {
     const { machine, runStatus } = this.#options;
     const { failed, exhausted, retrying, owing } = machine.troubled;
-    const schedule = this.#onlyBlocking().length;
+    const schedule = this.#having("schedule").length;
+    const compensation = [...owing.values()].filter((debt) => debt === "compensation").length;
     const counts = {
       failed,
       definition: 0,
@@ -98,7 +107,8 @@ export class NeedsAttention {
       paused: 0,
       retrying: 0,
       schedule,
-      compensation: owing.size,
+      compensation,
+      messages: owing.size - compensation + this.#having("messages").length,
     };
     counts.paused = exhausted.size;
     counts.retrying = retrying.size;
@@ -129,7 +139,9 @@ export class NeedsAttention {
     const { status, range, limit } = scan;
     if (status === null || status === "failed") return null;
     const keys =
-      status === "running" ? this.#activeKeys(scan) : [...this.#options.machine.troubled.owing];
+      status === "running"
+        ? this.#activeKeys(scan)
+        : [...this.#options.machine.troubled.owing.keys()];
     if (keys === null) return null;
     return keys
       .filter((key) => compareUtf8(key, range.gte) >= 0 && compareUtf8(key, range.lt) < 0)
@@ -162,7 +174,8 @@ export class NeedsAttention {
     const { exhausted, retrying } = machine.troubled;
     yield* exhausted;
     yield* retrying;
-    yield* this.#onlyBlocking();
+    yield* this.#having("messages");
+    yield* this.#having("schedule");
     for (const run of runStatus.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;
     }

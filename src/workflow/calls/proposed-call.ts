@@ -20,7 +20,12 @@ import { APPLIED } from "../../machine/batch-changes.ts";
 import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
 import { COMMAND_EXTRA_BYTES } from "../../model/base/limits.ts";
-import { type Command, decodeCommand, type StreamWrite } from "../../model/commands/command.ts";
+import {
+  type Command,
+  decodeCommand,
+  encodeCommand,
+  type StreamWrite,
+} from "../../model/commands/command.ts";
 import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failure.ts";
@@ -32,7 +37,8 @@ import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leade
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import { remoteError } from "./call-answers.ts";
 import type { Forwarded, LeaderLink } from "./leader-link.ts";
-import type { UpdateGate } from "./update-calls.ts";
+import type { UnhandledCalls } from "./unhandled-calls.ts";
+import { hasUpdate, type UpdateGate } from "./update-calls.ts";
 
 export interface CallDependencies {
   readonly log: ReplicatedLog;
@@ -385,7 +391,7 @@ interface AcceptDependencies extends CallDependencies {
 export async function acceptCall(
   encoded: Uint8Array,
   dependencies: AcceptDependencies,
-  gate: UpdateGate,
+  { gate, unhandled }: { readonly gate: UpdateGate; readonly unhandled: UnhandledCalls },
 ): Promise<Forwarded> {
   const { log, applyLoop, payloadBytesMax } = dependencies;
   // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
@@ -408,8 +414,9 @@ export async function acceptCall(
   }
   // Propose in the term in which validation started, however long it takes.
   const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, dependencies);
-  const hasUpdate = command.type === "Update" || (command.type === "RunStart" && command.update);
-  return hasUpdate ? gate.pass(command, propose) : propose();
+  const admitted = unhandled.concerns(command) ? await unhandled.admit(command) : command;
+  if (hasUpdate(command)) return gate.pass(command, propose);
+  return admitted === command ? propose() : propose(encodeCommand(admitted));
 }
 
 /**

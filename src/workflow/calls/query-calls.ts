@@ -20,7 +20,7 @@ import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { GRAPH_VENDOR } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
-import type { Failure, Outcome } from "../../model/commands/command.ts";
+import type { Failure, Outcome, SeqRange } from "../../model/commands/command.ts";
 import { failureFromWire, failureToWire } from "../../model/commands/failure-wire.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import { isPublished } from "../../model/commands/published.ts";
@@ -41,6 +41,7 @@ import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { RunProgress } from "../execution/run-progress.ts";
+import { unhandledIn } from "../execution/unhandled.ts";
 import { foundRun, remoteError } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
@@ -141,6 +142,23 @@ export class QueryCalls {
     const payload = await this.queryRun(run, { type: "query", name: SETTLEMENT, input }, timeoutMs);
     if (payload.length === 0) throw new PromiseNotFoundError();
     return { type: "value", payload };
+  }
+
+  /** True if an ended run has received a signal or an update. */
+  async hasMessages(run: RunView): Promise<boolean> {
+    const events = await this.#eventsOf(run);
+    return events.some(({ command: { type } }) => type === "Signal" || type === "Update");
+  }
+
+  /** Replays an ended run on any node that can, and returns the events that it has not handled. */
+  async unhandledOf(run: RunView): Promise<SeqRange[]> {
+    const input = encodePayload(null, { field: "input", limitBytes: Infinity });
+    const answer = await this.queryRun(
+      run,
+      { type: "query", name: UNHANDLED, input },
+      SETTLEMENT_MS,
+    );
+    return decodePayload(answer, UNHANDLED) as SeqRange[];
   }
 
   /** Returns the schemas of an active run's promises by key; none if this node cannot execute it. */
@@ -303,6 +321,13 @@ export class QueryCalls {
   /** Answers a question on this node. Schemas are applied here, so no caller can bypass them. */
   async #query(run: RunView, sent: Question): Promise<OwnAnswer> {
     if (sent.type === "query" && sent.name === SETTLEMENT) return this.#querySettlement(run, sent);
+    if (sent.type === "query" && sent.name === UNHANDLED) {
+      return this.#ask(run, sent, (executor) => {
+        const from = executor.call.isCalled ? executor.consumedThrough + 1 : 0;
+        const ranges = [...unhandledIn(executor), { from, through: run.historyLength }];
+        return encodePayload(ranges, { field: UNHANDLED, limitBytes: Infinity });
+      });
+    }
     const schema = this.#schemaOf(run, sent);
     const field = `input of ${sent.type === "query" ? "query" : "update"} ${JSON.stringify(sent.name)}`;
     const input = schema && (await this.#validated({ schema, field }, sent.input));
@@ -381,20 +406,26 @@ export class QueryCalls {
     return this.#endedRuns.query({ run: asActive(run), definition, events }, read);
   }
 
-  /** @throws {WorkflowNotFoundError} when the run is being deleted. */
   async #eventsBeforeEnd(run: RunView): Promise<readonly RunEvent[]> {
+    return untilLastPause((await this.#eventsOf(run)).slice(0, -1));
+  }
+
+  /** @throws {WorkflowNotFoundError} when the run is being deleted. */
+  async #eventsOf(run: RunView): Promise<readonly RunEvent[]> {
     const all: RunEvent[] = [];
     while (all.length < run.historyLength) {
       const { events } = await this.#options.reader.events(run, all.length);
       if (events[0]?.seq !== all.length) throw new WorkflowNotFoundError(run);
       all.push(...events);
     }
-    return untilLastPause(all.slice(0, -1));
+    return all;
   }
 }
 
 /** Name of a query that no workflow handles. */
 const PROBE = "raftwork:probe";
+/** Name of the query for the messages that an ended run has not handled. */
+const UNHANDLED = "raftwork:unhandled";
 /** Name of the query that applies a promise's schema. Its input is the key and the encoded value. */
 const SETTLEMENT = "raftwork:settlement";
 /** Time that other nodes get to answer it for a run's call, in ms. The call is retried afterwards. */

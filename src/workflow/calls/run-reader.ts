@@ -3,7 +3,12 @@
  * on this node.
  */
 
-import type { LookCounts, PendingOperation, RunSummary } from "../../api/description.ts";
+import type {
+  LookCounts,
+  PendingOperation,
+  RunSummary,
+  UnhandledMessage,
+} from "../../api/description.ts";
 import { historyEvent, originOfFork } from "../../api/history-view.ts";
 import { decodeMetadata } from "../../api/metadata.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
@@ -14,6 +19,7 @@ import type { Machine, RunView } from "../../machine/machine.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
+import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { RunStart } from "../../model/commands/command.ts";
 import {
   type Command,
@@ -175,14 +181,19 @@ export class RunReader {
     const isRunning = run.status === "running";
     const variables = new Map<string, { payload: Uint8Array; count: number }>();
     let start: Command | undefined;
+    const unhandled = new Set(run.unhandled);
+    const unhandledMessages: UnhandledMessage[] = [];
     let lastStart: RunStart | undefined;
     for await (const events of this.#eventsOf(run, run.firstSeq)) {
       for (const event of events) {
         visit?.(event);
         const { command } = event;
         start ??= command;
-        // A debounced start replaces the metadata, except that of a fork.
-        if (command.type === "RunStart" && lastStart?.forkedFrom === undefined) lastStart = command;
+        if (command.type === "RunStart") lastStart = joinedStart(lastStart ?? command, command);
+        if ((command.type === "Signal" || command.type === "Update") && unhandled.has(event.seq)) {
+          const kind = command.type === "Signal" ? "signal" : "update";
+          unhandledMessages.push({ kind, name: command.name, index: event.seq });
+        }
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
           noteVariable(variables, command.key, command.outcome.payload);
         }
@@ -199,12 +210,13 @@ export class RunReader {
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
       variables: new Map([...variables].map(([name, { payload }]) => [name, payload])),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
-      attributes: this.#attributes(run, initial?.attributes ?? null),
+      attributes: this.#attributes(run, lastStart?.attributes ?? null),
       memo: initial?.memo ?? null,
       metadata: decodeMetadata(lastStart?.metadata),
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
       owedCompensations: run.owed ?? [],
+      unhandledMessages,
       keptAfterFailure: undecidedKeys(initial?.forkedFrom?.inherited?.checks),
     };
   }

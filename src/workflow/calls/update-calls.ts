@@ -10,6 +10,7 @@ import {
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
+import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { decideStart } from "../../machine/start-policy.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
@@ -61,7 +62,15 @@ export class UpdateCalls {
     const record = applyLoop.machine.updateRequest(update);
     if (record === undefined) return false;
     const run = { workflowId: update.workflowId, runNumber: record.runNumber };
-    const { answerSeq } = record;
+    const { answerSeq, heldBy } = record;
+    if (heldBy !== undefined && !applyLoop.machine.findRun(run.workflowId, run.runNumber)) {
+      // The run that answered is gone. Its fork has handled the update again, under an id of its own.
+      const fork = applyLoop.machine.findRun(run.workflowId, heldBy);
+      return (
+        fork !== undefined &&
+        this.await({ ...update, requestId: mixed(update.requestId, fork.runId) }, call)
+      );
+    }
     if (answerSeq !== undefined) {
       this.#read(run, answerSeq).then(call.resolve.bind(call), call.reject.bind(call));
     } else if (applyLoop.machine.findRun(run.workflowId, run.runNumber)?.status === "running") {
@@ -131,6 +140,13 @@ function nameOf({
 function endedWithoutResult({ workflowId, name }: AwaitedUpdate): RunEndedError {
   const call = `the answer to update ${JSON.stringify(name)}`;
   return new RunEndedError({ workflowId, call, status: "ended without it" });
+}
+
+/** True for the calls that go through the UpdateGate. */
+export function hasUpdate(
+  call: Command,
+): call is Update | (RunStart & Required<Pick<RunStart, "update">>) {
+  return call.type === "Update" || (call.type === "RunStart" && call.update !== undefined);
 }
 
 /** Validation timeout in ms. After it the update is retried, at the current leader. */

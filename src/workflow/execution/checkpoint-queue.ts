@@ -191,6 +191,7 @@ export class Delivery {
       case "Retire":
       case "RunDelete":
       case "RunDismiss":
+      case "RunUnhandled":
       case "MemberJoin":
       case "MemberLeave":
       case "MemberPublish":

@@ -15,6 +15,7 @@ import type { CancelledError } from "../../errors/index.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import type { ReplayRules } from "../../model/base/replay-rules.ts";
 import { rulesOf } from "../../model/base/replay-rules.ts";
+import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/commands/command.ts";
 import { isNoHandler } from "../../model/commands/failure-handler.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
@@ -146,19 +147,17 @@ export class FunctionExecution {
     if (this.#state.type !== "notCalled") return;
     const first = this.#state.start;
     if (first !== null) {
-      // A fork keeps its trace, metadata and input: the last one of the original run, or the one that the caller passed.
-      const { input, metadata, trace } = first.forkedFrom === undefined ? start : first;
-      this.#state = { ...this.#state, start: { ...first, input, metadata, trace } };
+      const joined = joinedStart(first, start);
+      this.#state = { ...this.#state, start: joined };
+      this.#noteAttributes(joined);
       return;
     }
     this.#state = { type: "notCalled", causes: null, start };
     const { historyEventsMax = 0, historyBytesMax = 0 } = start;
     this.#historyLimits = { historyEventsMax, historyBytesMax };
     this.#rules = rulesOf(start.rules);
-    this.#storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
     this.#parent = start.parent ?? null;
-    if (start.attributes !== undefined || start.searchable !== undefined)
-      this.attributes.started(start);
+    this.#noteAttributes(start);
     this.#scheduledTime = start.scheduledTime ?? null;
     this.#earlierRandom = start.forkedFrom?.dice ?? NO_SEEDS;
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
@@ -170,6 +169,13 @@ export class FunctionExecution {
       );
     }
     if (startsImmediately(start)) this.call();
+  }
+
+  #noteAttributes(start: RunStart): void {
+    this.#storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
+    this.#attributes = null;
+    if (start.attributes !== undefined || start.searchable !== undefined)
+      this.attributes.started(start);
   }
 
   /** @throws {MalformedBytesError} when the input cannot be decoded on this node. */

@@ -94,6 +94,8 @@ export interface SendOwner {
   targetRun(target: TargetRun): RunView | undefined;
   /** Applies the schema of a promise to the value that is to settle it. */
   checkSettlement(promise: RunName & { readonly key: string }, outcome: Outcome): Promise<Outcome>;
+  /** Returns a call as it is to be proposed, once the id of its message is free if it should be. */
+  admit(call: SentCall): SentCall | Promise<SentCall>;
 }
 
 /** The run and operation that make a call to another run. */

@@ -98,6 +98,8 @@ export class Signals {
   isLocked = false;
   /** True once an exclusive handler has been called. */
   hasLocked = false;
+  /** Seqs of the messages whose handlers were cancelled before they could act; null if there are none. */
+  cancelledCalls: number[] | null = null;
   /** True while buffered signals are being passed to waits. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
@@ -183,6 +185,11 @@ export class Signals {
       if (waits.some((operation) => !operation.isSettled)) return true;
     }
     return false;
+  }
+
+  /** True if the next signal of a name would go to a wait. */
+  isAwaited(name: string): boolean {
+    return this.#boxes.get(name)?.waits.some(isAwaited) === true;
   }
 
   /** Returns the pending waits for signals. */

@@ -533,6 +533,7 @@ export interface DispatcherOptions extends StepCalls {
   readonly knowsWorkflow: (name: string, version: number) => boolean;
   readonly targetRun: SendOwner["targetRun"];
   readonly checkSettlement: SendOwner["checkSettlement"];
+  readonly admit: SendOwner["admit"];
   readonly runs: ActiveRunSource;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
   readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;

@@ -216,21 +216,24 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     const { run } = this.slot;
     const { key } = this.operation;
     const { sends: owner, knownLevel } = this.owner;
-    this.#work.prepare({ run, key, owner, knownLevel }).then(
-      (call) => {
-        // Waiting here, and not among the proposals, keeps the order of the run's calls.
-        if (
-          knownLevel < LEVELS.markedPayloads &&
-          levelOfPayloads(encodeCommand(call)) > knownLevel
-        ) {
-          const levels = { commandLevel: LEVELS.markedPayloads, knownLevel };
-          this.#prepareFailed(new UpgradeInProgressError({ call: key, ...levels }), true);
-        } else this.#setCommand(this.#sendOf(call));
-      },
-      (error: unknown) => {
-        this.#prepareFailed(error);
-      },
-    );
+    this.#work
+      .prepare({ run, key, owner, knownLevel })
+      .then((call) => owner.admit(call))
+      .then(
+        (call) => {
+          // Waiting here, and not among the proposals, keeps the order of the run's calls.
+          if (
+            knownLevel < LEVELS.markedPayloads &&
+            levelOfPayloads(encodeCommand(call)) > knownLevel
+          ) {
+            const levels = { commandLevel: LEVELS.markedPayloads, knownLevel };
+            this.#prepareFailed(new UpgradeInProgressError({ call: key, ...levels }), true);
+          } else this.#setCommand(this.#sendOf(call));
+        },
+        (error: unknown) => {
+          this.#prepareFailed(error);
+        },
+      );
   }
 
   /** An error that may pass, such as that of a node which is restarting, is not a result: the call waits until its scope is cancelled. */

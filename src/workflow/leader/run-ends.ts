@@ -43,6 +43,7 @@ import type {
 } from "../execution/run-ending.ts";
 import { endingAt } from "../execution/run-ending.ts";
 import { activeTracing } from "../execution/tracing.ts";
+import { unhandledIn } from "../execution/unhandled.ts";
 import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -95,12 +96,14 @@ export class RunEnds {
     const { consumedThrough } = executor;
     const isCurrent = ending.consumedThrough === consumedThrough && ending.allSeen === allSeen;
     let command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
-    const { signals, call, continuation } = executor;
-    const freesIds = signals.hasLocked && call.rules.freesUnhandledIds;
-    if (freesIds && command.type === "RunFail" && command.kind !== "cancelled") {
-      // The next seq keeps the list from being empty: a signal may arrive before the commit.
+    if (command.type === "RunFail" && command.kind !== "cancelled") {
+      const { signals, call } = executor;
+      const unhandled = unhandledIn(executor);
+      // Under older rules the next seq keeps the list from being empty: a signal may arrive before the commit.
       const next = { from: consumedThrough + 1, through: consumedThrough + 1 };
-      command = { ...command, unhandled: [...continuation.deferredEvents(), next] };
+      if (call.rules.reportsUnhandled) command = { ...command, unhandled };
+      else if (signals.hasLocked && call.rules.freesUnhandledIds)
+        command = { ...command, unhandled: [...unhandled, next] };
     }
     const leftovers = leftoversOf(executor);
     this.#owner.proposeOwn(slot, command, {
@@ -259,7 +262,7 @@ class NextStarts {
    * @throws {PayloadTooLargeError} if the input, attributes and memo together are too large.
    */
   of(
-    { run, runId, metadata }: RunSlot,
+    { run, runId, metadata, executor }: RunSlot,
     ending: ContinuedEnding,
     knownLevel: number,
   ): RunStart | Promise<RunStart> {
@@ -267,8 +270,8 @@ class NextStarts {
     const { workflowId, workflowName } = run;
     const { workflowVersion, input: raw } = ending;
     const first = readStart(this.#options.state, run);
-    const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
-      first;
+    const attributes = executor === null ? first.attributes : executor.call.attributes.initial;
+    const { runTimeoutMs, memo, retentionMs, parent, scheduledTime, formerPlace } = first;
     const held = run.pending(QUEUE_SLOT_KEY)?.place;
     const place = held ?? formerPlace;
     const definition = registry.get(workflowName, workflowVersion);

@@ -125,6 +125,7 @@ export class NaiveMachine {
     if (command.type === "MemberPublish") return "member";
     // So have deletes and dismissals.
     if (command.type === "RunDelete" || command.type === "RunDismiss") return "applied";
+    if (command.type === "RunUnhandled") return "repeated";
     // So have the hold and the environment.
     if (command.type === "ClusterRelease" || command.type === "EnvironmentSet") return "repeated";
     if (command.type === "Admit") return this.#admit(command);

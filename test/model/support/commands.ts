@@ -542,6 +542,12 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     requestId: bytes16,
     reason: key,
   }),
+  fc.record({
+    type: fc.constant("RunUnhandled" as const),
+    ...ref,
+    runNumber: anyNumber,
+    unhandled: fc.array(fc.record({ from: anyNumber, through: anyNumber }), { maxLength: 3 }),
+  }),
   fc.record({ type: fc.constant("ClusterRelease" as const), requestId: bytes16 }),
   fc.record({
     type: fc.constant("EnvironmentSet" as const),

@@ -22,6 +22,11 @@ export class RunAttributes {
   #initial: Uint8Array | null = null;
   #initialNames: ReadonlySet<string> | null = null;
 
+  /** Encoded attributes of the start, or of the last debounced one. */
+  get initial(): Uint8Array | undefined {
+    return this.#initial ?? undefined;
+  }
+
   /** Records the attributes of the start. */
   started({ attributes, searchable = [] }: RunStart): void {
     this.#initial = attributes === undefined ? null : ownCopy(attributes);

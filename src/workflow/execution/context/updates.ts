@@ -15,6 +15,7 @@ import { NEVER, type Operation } from "../operation.ts";
 import { failedSagaIn } from "../run-ending.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { ReceivedSignal, SignalHandler } from "../signals.ts";
+import { callHandler } from "../unhandled.ts";
 import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { assertFunction, checkBoolean } from "./scope-operations.ts";
@@ -103,7 +104,8 @@ function handlerOf(
       const refusal =
         isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
       const outcome = await outcomeOf(executor, { name, scope }, async () => {
-        const call = (): unknown => handle(inner, input);
+        const call = (): unknown =>
+          callHandler(executor, inner, received, () => handle(inner, input));
         if (refusal === undefined) return fork === null ? call() : fork.callHandler(inner, call);
         const { workflowId } = executor.run;
         throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });

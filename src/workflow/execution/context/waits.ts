@@ -13,6 +13,7 @@ import { NEVER, Operation, type OperationWork } from "../operation.ts";
 import { suppressUnhandled, whenObservedAgain } from "../promise-listeners.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { EventPosition, ReceivedSignal } from "../signals.ts";
+import { callHandler } from "../unhandled.ts";
 import {
   assertFunction,
   checkBoolean,
@@ -176,9 +177,11 @@ export function handleSignals(
   executor.signals.handle(name, {
     scope,
     isExclusive,
-    handle: (inner, payload) => {
+    handle: (inner, payload, received) => {
       const decoded = executor.decode(() => decodePayload(payload, `signal ${name}`));
-      return decoded.then((value) => handle(inner, value));
+      return decoded.then((value) =>
+        callHandler(executor, inner, received, () => handle(inner, value)),
+      );
     },
   });
 }

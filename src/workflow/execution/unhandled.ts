@@ -1,0 +1,31 @@
+/** Finds the messages that a run's function has received but not handled. machine/unhandled.ts has the rule. */
+import type { SeqRange } from "../../model/commands/command.ts";
+import type { RunExecutor } from "./executor.ts";
+import type { Scope } from "./scope.ts";
+import type { EventPosition } from "./signals.ts";
+
+/** Returns the consumed messages that no handler or wait has got, or whose handler was cancelled before it could act. */
+export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] {
+  const cancelled = (signals.cancelledCalls ?? []).map((seq) => ({ from: seq, through: seq }));
+  return [...continuation.deferredEvents(), ...cancelled];
+}
+
+/**
+ * Calls a handler. If its scope is already cancelled, and it throws that cancellation before any further event, it has had no effect.
+ * The promise is only observed, so the order of the run's microtasks stays as it is.
+ */
+export function callHandler<T>(
+  executor: RunExecutor,
+  scope: Scope,
+  { seq }: EventPosition,
+  call: () => T,
+): T {
+  if (scope.cancelledBy === null) return call();
+  const { consumedThrough, signals } = executor;
+  const result = call();
+  Promise.resolve(result).catch((error: unknown) => {
+    if (executor.consumedThrough === consumedThrough && error === scope.cancelledBy)
+      (signals.cancelledCalls ??= []).push(seq);
+  });
+  return result;
+}
