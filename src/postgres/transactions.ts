@@ -1,7 +1,11 @@
 /**
  * Steps that write to the user's database exactly once: a step's key and result commit with its writes, and a later attempt returns that
- * result. Invariant: only the cluster that wrote a key removes it, after a linearizable read has shown that its run has ended.
+ * result.
+ *
+ * Invariants: once `commit` is sent, the table decides the attempt's outcome. Only the cluster that wrote a key removes it, after a
+ * linearizable read has shown that its run has ended.
  */
+import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { StepContext, StepFn } from "../api/context.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
@@ -40,7 +44,12 @@ interface PgClient extends NodeJS.EventEmitter {
 }
 type Work = (client: PgClient) => Promise<unknown>;
 /** One call of the user's function. `failure` is the last error of its statements, even if it was caught or wrapped. */
-type Call = { step: StepRun; fn: (tx: never, step: StepRun) => unknown; failure?: unknown };
+type Call = {
+  step: StepRun;
+  fn: (tx: never, step: StepRun) => unknown;
+  committing?: () => void;
+  failure?: unknown;
+};
 
 const DATABASE = "of the pool";
 const LEVELS = ["read committed", "repeatable read", "serializable"] as const;
@@ -55,6 +64,9 @@ const SET = `select set_config(name, value, $2) from unnest(${NAMES}, $1::text[]
 const TRIES_MAX = 10;
 /** Keys outlive their runs for the sake of restored backups, and of abandoned attempts on stalled nodes. */
 const KEEP_UNTIL = "now() + interval '7 days'";
+/** Time limit for reading the outcome of a commit that has no answer, in ms. Below the 30 s that a cancelled step is waited for. */
+const OUTCOME_MS = 10_000;
+const NOT_COMMITTED = new Error("the transaction was rolled back");
 const SWEEP_INTERVAL_MS = 60_000;
 const SWEEP_KEYS_MAX = 1000;
 const READ_BOUNDS = { timeoutMs: 10_000, abortSignal: undefined };
@@ -85,11 +97,14 @@ export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Tr
     if (!step?.activeRun) refuse("step", "the context that ctx.step passes", describeValue(step));
     if (started.has(step)) refuse("the transaction", "the only one of its step", "a second one");
     started.add(step);
+    let settled = ignore;
+    const known = new Promise<void>((resolve) => (settled = resolve));
+    const committing = (): void => step.committing(known);
     const commit: Work = async (client) => {
       if (!hasTable) await ensureTable(client, schema);
       hasTable = true;
       for (let tries = 1; ; tries += 1) {
-        const call: Call = { step, fn };
+        const call: Call = { step, fn, committing };
         try {
           await sql(client, isolation ? `begin isolation level ${isolation}` : "begin");
           return await commitOnce(client, table, call);
@@ -102,7 +117,13 @@ export function transactions<C>(pool: Pool<C>, options?: TransactionOptions): Tr
         await delay(Math.random() * 2 ** tries);
       }
     };
-    const result = await borrow(pool, commit, step.abortSignal);
+    const result = await borrow(pool, commit, step.abortSignal)
+      .catch((error: unknown) => {
+        const isInDoubt = step.commit !== null && error instanceof DatabaseUnavailableError;
+        if (!isInDoubt || step.isClosed) throw error;
+        return readOutcome(pool, { table, step, error: step.abortSignal.reason ?? error });
+      })
+      .finally(settled);
     const core = (step.client as StepClient).core();
     if (performance.now() - (sweptAt.get(core) ?? -Infinity) < SWEEP_INTERVAL_MS) return result;
     sweptAt.set(core, performance.now());
@@ -155,8 +176,32 @@ async function commitOnce(client: PgClient, table: string, call: Call): Promise<
   if (!stored) refuse("the transaction", "left open by its function", "a commit or rollback");
   // Deferred triggers run at the commit, and must not gain privileges.
   if (isChanged) await sql(client, SET, [left?.["settings"], "true"]);
+  call.committing?.();
   await sql(client, "commit");
   return result.value;
+}
+
+/** Returns the result of a transaction whose commit has no answer. Throws `error` if it was rolled back, or if that cannot be read. */
+async function readOutcome(
+  pool: Pool<unknown>,
+  { table, step, error }: { table: string; step: StepRun; error: unknown },
+): Promise<unknown> {
+  // Claiming the key waits for a commit in progress.
+  const read: Work = async (client) => {
+    await sql(client, "begin isolation level read committed");
+    return commitOnce(client, table, { step, fn: () => Promise.reject(NOT_COMMITTED) });
+  };
+  const timeout = AbortSignal.timeout(OUTCOME_MS);
+  // The pool may have no free connection.
+  const expired = once(timeout, "abort").then(() => timeout.throwIfAborted());
+  return Promise.race([borrow(pool, read, timeout), expired]).catch((err: unknown) => {
+    if (err !== NOT_COMMITTED)
+      step.logger.warn(
+        { step: step.name, err },
+        "the outcome of a step is unknown; it may have taken effect",
+      );
+    throw error;
+  });
 }
 
 /**
@@ -244,7 +289,7 @@ async function sweep(client: PgClient, table: string, core: NodeCore): Promise<v
   if (rows.length === SWEEP_KEYS_MAX) await sweep(client, table, core);
 }
 
-/** Lends a connection to `work`, and rolls back if that fails. An abort closes the connection, which also rolls back. */
+/** Lends a connection to `work`, and rolls back if that fails. An abort closes the connection, which also rolls back unless the commit is sent. */
 async function borrow(pool: Pool<unknown>, work: Work, signal: AbortSignal): Promise<unknown> {
   const connected = pool.connect() as Promise<PgClient>;
   const client = await connected.catch((error) => Promise.reject(databaseError(error, DATABASE)));

@@ -30,6 +30,7 @@ import {
   unprivileged,
 } from "../support/postgres.ts";
 import { deferred } from "../support/promises.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -179,7 +180,8 @@ describe("a repeated step", () => {
     const shouldRetry = (error: Error): boolean => errors.push(error) > 0;
     // The sequence counts the calls, because a rollback does not reset it.
     const id = await runStep(cut.transaction(save), { retry: { initialInterval: 1, shouldRetry } });
-    expect(errors).toMatchObject([{ code: "ERR_DATABASE_UNAVAILABLE" }]);
+    // Only a commit that did not happen costs an attempt.
+    expect(errors).toMatchObject(lost === "request" ? [{ code: "ERR_DATABASE_UNAVAILABLE" }] : []);
     expect(await query(url, "select id from orders")).toEqual([{ id }]);
     expect(id).toBe(calls);
   });
@@ -290,6 +292,89 @@ describe("a transaction is rolled back", () => {
     for (const client of taken) client.release();
     await expect(attempt).rejects.toMatchObject({ code: "ERR_STEP_TIMEOUT" });
     expect(await query(url, "select is_called from orders_id_seq")).toEqual([{ is_called: false }]);
+  });
+});
+
+describe("a commit that is in progress", () => {
+  const WAITS = "select 1 from pg_locks where not granted and locktype = $1";
+
+  /** Makes commits wait until `open` is called, and then fail if `refuses` is set. */
+  async function holdCommits(refuses = false) {
+    const end = refuses ? "raise 'refused'" : "return null";
+    await query(
+      url,
+      `create function held() returns trigger language plpgsql as $$ begin perform pg_advisory_xact_lock(1); ${end}; end $$;
+      create constraint trigger held after insert on orders deferrable initially deferred for each row execute function held()`,
+    );
+    const own = openPool(url);
+    const holder = await own.connect();
+    await holder.query("select pg_advisory_lock(1)");
+    const until = (type: string) =>
+      expect.poll(async () => (await own.query(WAITS, [type])).rowCount).toBe(1);
+    return {
+      reached: () => until("advisory"),
+      awaited: () => until("transactionid"),
+      open: () => holder.release(true),
+    };
+  }
+
+  function payOn(on: WorkflowRuntime, fn: StepFn<number>) {
+    const compensated: number[] = [];
+    const pay = on.registerWorkflow("pay", 1, async (ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("debit", fn, { compensate: (id) => void compensated.push(id) });
+        await saga.sleep("1d");
+      }),
+    );
+    return { pay, compensated };
+  }
+
+  test.each([
+    { refuses: false, expected: [1] },
+    { refuses: true, expected: [] },
+  ])("at a cancellation is compensated unless refused: $refuses", async ({ refuses, expected }) => {
+    const commits = await holdCommits(refuses);
+    const lines: LogLine[] = [];
+    const logged = await openRuntime({ logger: recordingLogger(lines) });
+    const { pay, compensated } = payOn(logged, db.transaction(save));
+    const run = await logged.startWorkflow(pay);
+    await commits.reached();
+    await run.cancel();
+    const ended = run.waitForCompletion().catch((error: Error) => error.name);
+    await Promise.race([commits.awaited(), ended]).finally(commits.open);
+    expect(await ended).toBe("WorkflowCancelledError");
+    expect(compensated).toEqual(expected);
+    expect(await names()).toHaveLength(expected.length);
+    expect(lines.filter(({ message }) => message.includes("unknown"))).toEqual([]);
+  });
+
+  test("at a timeout of the last attempt gives the step its result", async () => {
+    const commits = await holdCommits();
+    // Heartbeats keep the attempt alive until its commit waits.
+    let beats: NodeJS.Timeout | undefined;
+    const fn: StepFn<number> = (step) => {
+      beats = setInterval(step.heartbeat, 20);
+      return db.transaction(save)(step);
+    };
+    const result = runStep(fn, { ...ONCE, heartbeatTimeout: "2s" });
+    await commits.reached().finally(() => clearInterval(beats));
+    await Promise.race([commits.awaited(), result]).finally(commits.open);
+    expect(await result).toBe(1);
+  });
+
+  test("is reported as unknown if the table cannot be read", async () => {
+    const commits = await holdCommits();
+    const lines: LogLine[] = [];
+    const logged = await openRuntime({ logger: recordingLogger(lines) });
+    const { pay, compensated } = payOn(logged, db.transaction(save));
+    const run = await logged.startWorkflow(pay);
+    await commits.reached();
+    pool.options.connectionString = `${url}_missing`;
+    await run.cancel();
+    await run.waitForCompletion().catch(commits.open);
+    expect(compensated).toEqual([]);
+    const unknown = lines.filter(({ message }) => message.includes("outcome of a step is unknown"));
+    expect(unknown).toMatchObject([{ level: "warn", fields: { step: "debit" } }]);
   });
 });
 

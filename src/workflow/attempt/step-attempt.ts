@@ -146,18 +146,22 @@ export class StepAttempt {
     if (this.#hasEnded) return;
     const { stepName, work } = this.#options;
     const { timeoutMs, heartbeatTimeoutMs } = work.settings;
-    if (bound === "total") {
-      const error = totalTimeout(stepName, work);
-      this.#end({ type: "outOfTime", error });
-      this.step.abort(error);
-      return;
-    }
     const error =
-      bound === "timeout"
-        ? new StepTimeoutError({ stepName, timeoutMs: timeoutMs ?? 0 })
-        : new HeartbeatTimeoutError({ stepName, timeoutMs: heartbeatTimeoutMs ?? 0 });
-    this.#end({ type: "threw", error });
-    this.step.abort(error);
+      bound === "total"
+        ? totalTimeout(stepName, work)
+        : bound === "timeout"
+          ? new StepTimeoutError({ stepName, timeoutMs: timeoutMs ?? 0 })
+          : new HeartbeatTimeoutError({ stepName, timeoutMs: heartbeatTimeoutMs ?? 0 });
+    const expire = (): void => {
+      if (this.#hasEnded) return;
+      this.#end({ type: bound === "total" ? "outOfTime" : "threw", error });
+      this.step.abort(error);
+    };
+    const { commit } = this.step;
+    if (commit === null) return expire();
+    // The database decides the outcome of a commit. The function gets one more macrotask to return it.
+    this.step.signalAbort(error);
+    void commit.then(() => this.#options.scheduler.setImmediate(expire));
   }
 
   /** Waits until the attempt's stream chunks are committed, then reports its result. */

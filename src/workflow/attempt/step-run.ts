@@ -78,6 +78,7 @@ class StepParts {
   heartbeat: ((details?: unknown) => void) | null = null;
   lastHeartbeat: { readonly payload: Uint8Array | null } | null = null;
   stream: (<T>(name: string) => StreamWriter<T>) | null = null;
+  commit: Promise<void> | null = null;
 }
 
 /** The context of one attempt. Most functions use little of it, so each part is created lazily. */
@@ -181,6 +182,23 @@ export class StepRun implements StepContext {
       return this.streams.writer(name);
     };
     return this.#parts.stream;
+  }
+
+  /** Resolves when the outcome of a commit that the function has sent is known, or cannot be found out; null if it has sent none. */
+  get commit(): Promise<void> | null {
+    return this.#parts.commit;
+  }
+
+  /** Sets `commit`. Bound, like `heartbeat`. */
+  get committing(): (commit: Promise<void>) => void {
+    return (commit) => {
+      this.#parts.commit = commit;
+    };
+  }
+
+  /** True once the attempt's result would be discarded. */
+  get isClosed(): boolean {
+    return this.#parts.closedBy !== null;
   }
 
   get #parts(): StepParts {
