@@ -94,7 +94,8 @@ export interface TypedWorkflowContext<
    * Ends this run and starts a new one with the same workflow id, the given `input` and an empty history, so a workflow can run
    * indefinitely. Await or return the call: it rejects with WorkflowContinuedError, and `finally` blocks run. The new run starts when the
    * function and its handlers have finished. It inherits unhandled signals, updates and cancellation. As at any start, the input
-   * schema is applied to `input`, including its transforms.
+   * schema is applied to `input`, including its transforms. `input` may be a function, which is called after the last handler: use one
+   * for values that handlers replace, such as `() => balance.value`.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be stored.
    * @throws {ContextMisuseError} inside a handler.
    *
@@ -122,8 +123,8 @@ export interface ContinueAsNewOptions {
 export type ContinueArgs<Input> = [Input] extends [void]
   ? [input?: undefined, options?: ContinueAsNewOptions]
   : undefined extends Input
-    ? [input?: Input, options?: ContinueAsNewOptions]
-    : [input: Input, options?: ContinueAsNewOptions];
+    ? [input?: Input | (() => Input), options?: ContinueAsNewOptions]
+    : [input: Input | (() => Input), options?: ContinueAsNewOptions];
 
 /** `waitForSignal` of a definition that declares no signals: it accepts any name. */
 export interface WaitForAnySignal {

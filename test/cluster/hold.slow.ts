@@ -75,7 +75,24 @@ const lingers = defineWorkflow({ name: "lingers", version: 1 }, async (ctx) => {
     await scoped.waitForSignal("never");
   });
 });
-const workflows = [lingers, plain, once, queued, sleeps, listens, hangs, retries, parent, counts];
+const renews = defineWorkflow({ name: "renews", version: 1 }, async (ctx) => {
+  ctx.onQuery("runNumber", () => ctx.runNumber);
+  await ctx.waitForSignal("go");
+  await ctx.continueAsNew();
+});
+const workflows = [
+  renews,
+  lingers,
+  plain,
+  once,
+  queued,
+  sleeps,
+  listens,
+  hangs,
+  retries,
+  parent,
+  counts,
+];
 
 afterEach(async () => {
   await cluster.close();
@@ -167,6 +184,15 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     expect(new Set(Object.values(await statuses()))).toEqual(new Set(["completed"]));
     await restartLeader();
     for (const id of cluster.living) expect(cluster.node(id).cluster.info().held).toBeUndefined();
+  });
+
+  test("answers the queries of a run that waits to continue as new", async () => {
+    await restored({ size }, (runtime) => start(runtime, "renews"));
+    const run = client().getRun("renews");
+    await cluster.wait(run.signal("go"));
+    expect(await cluster.wait(run.query("runNumber"))).toBe(1);
+    await release();
+    expect(await cluster.wait(run.query("runNumber"))).toBe(2);
   });
 
   test("lets an operator pause and terminate runs, and closes children before any step starts", async () => {

@@ -324,7 +324,7 @@ test("continue-as-new is refused with invalid arguments, and in an update handle
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
     const errors: unknown[] = [];
     for (const [input, options] of [
-      [() => 1, undefined],
+      [{ next: () => 1 }, undefined],
       [1, { version: 0 }],
       [1, { vesion: 1 }],
     ] as const) {

@@ -68,6 +68,10 @@ const RULE_VERSIONS = {
   inheritsUpdateIds: 3,
   /** A debounced start replaces the attributes with the input, which they describe. */
   debouncesAttributes: 3,
+  /** A run that is about to continue as new still cancels its handlers, and handles messages while one of them sleeps. */
+  reachesLastHandlers: 3,
+  /** A saga waits for a shielded scope that was opened before it failed or was cancelled, as a run does. */
+  keepsEarlierShields: 3,
 } as const;
 
 /** The rules of one version, by name. */

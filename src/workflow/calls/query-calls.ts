@@ -107,10 +107,12 @@ export class QueryCalls {
   async query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array> {
     const { applyLoop, scheduler } = this.#options;
     const until = scheduler.now() + bounds.timeoutMs;
-    const follow = target.follow ?? target.runNumber === null;
     await applyLoop.readable(bounds);
     for (;;) {
       const run = foundRun(applyLoop.machine, target);
+      // If the newest run has continued as new, its successor was deleted.
+      const follow =
+        (target.follow ?? target.runNumber === null) && run.status !== "continuedAsNew";
       const leftMs = until - scheduler.now();
       const answer = await this.queryRun(run, { type: "query", ...request, follow }, leftMs);
       if (answer.length > 0 || leftMs <= 0 || this.#isClosed) return answer;
@@ -332,9 +334,11 @@ export class QueryCalls {
     const field = `input of ${sent.type === "query" ? "query" : "update"} ${JSON.stringify(sent.name)}`;
     const input = schema && (await this.#validated({ schema, field }, sent.input));
     const question = input === undefined ? sent : { ...sent, input };
+    const { hold } = this.#options.applyLoop.machine;
+    const mayWait = run.status === "running" && hold === null && sent.name !== PROBE;
     return this.#ask(run, question, (executor) =>
       sent.type === "query"
-        ? answerQuery(executor, question)
+        ? answerQuery(executor, question, mayWait)
         : validateUpdate(executor, question, input !== undefined),
     );
   }

@@ -306,18 +306,11 @@ export class Delivery {
     this.#lastSent = seq;
     this.#executor.follows = seq;
     if (command.type === "Cancel") {
-      if (!continuation.deferredCancel(place)) this.#cancel(command.reason);
+      this.#call.cancelled(new CancelledError({ what: "The run", reason: command.reason }), place);
     } else if (!continuation.defer(command, place)) {
       deliverMessage(this.#executor, command, place);
       if (command.type === "Update" && seq === 1) void maybeRefuseFirst(this.#executor, command);
     }
-  }
-
-  #cancel(reason: string): void {
-    const error = new CancelledError({ what: "The run", reason });
-    const { operations } = this.#executor;
-    operations.cancel(operations.root, error);
-    this.#call.cancelled(error);
   }
 
   /** Blocks the run if this node cannot decode committed bytes (a newer codec, say). Another Raftwork version may be able to. */

@@ -515,6 +515,7 @@ export class RunExecutor implements TurnTaker {
     if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();
     this.operations.add(operation);
     this.fork?.created(operation);
+    if (isRacing && this.call.rules.reachesLastHandlers) this.continuation.waitStarted();
     if (this.#state === "waitingForKey") this.#wake();
     return operation;
   }
@@ -531,10 +532,11 @@ export class RunExecutor implements TurnTaker {
     void suppressUnhandled(promise, (error) => {
       if (isInstance(error, SagaFailedError) && !hasListener(promise))
         this.cleanUp.uncaught(error, scope);
-      // No other log line has an error that the function of a scope threw.
-      if (this.isLive && isUnused(promise)) {
-        this.logger.warn({ err: error }, "a context call failed before it was awaited");
-      }
+      // No other log line has an error that the function of a scope threw. `return promise` listens only after a microtask.
+      queueMicrotask(() => {
+        if (this.isLive && isUnused(promise))
+          this.logger.warn({ err: error }, "a context call failed before it was awaited");
+      });
     });
     const isTracked = this.call.rules.tracksAllRaces && !this.isDropped;
     return isTracked ? trackListeners(promise, true) : promise;

@@ -34,6 +34,7 @@ import {
 } from "./run-ending.ts";
 import { chooseEnding, type EndCauses, isOver, NO_CAUSES, type RunState } from "./run-state.ts";
 import type { Scope } from "./scope.ts";
+import type { EventPosition } from "./signals.ts";
 
 /** Key of the checkpoint by which the leader gives up on handlers that have a saga to undo. No operation has it: signals have names. */
 export const NO_MORE_SIGNALS_KEY = "signal#0";
@@ -57,6 +58,8 @@ export interface RunMetadata {
 export class FunctionExecution {
   /** Set when the function is called; undefined if the run has nothing to pass on. */
   metadata: RunMetadata | undefined = undefined;
+  /** The value that the function was called with. */
+  input: unknown = undefined;
   readonly #executor: RunExecutor;
   readonly #fn: AnyWorkflowFn;
   readonly #root: Scope;
@@ -182,7 +185,7 @@ export class FunctionExecution {
   call(): void {
     if (this.#state.type !== "notCalled" || this.#state.start === null) return;
     const { start } = this.#state;
-    const input = decodePayload(start.input, "input");
+    const input = (this.input = decodePayload(start.input, "input"));
     this.#state = RUNNING;
     if (start.trace !== undefined) this.#executor.traced(start.trace);
     const startsNoHandler = start.onFailure !== undefined && isNoHandler(start.onFailure);
@@ -194,8 +197,15 @@ export class FunctionExecution {
     this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
   }
 
-  /** Ends a run that is cancelled before its function is called. */
-  cancelled(error: CancelledError): void {
+  /** Handles a Cancel event. It ends a run whose function has not been called. */
+  cancelled(error: CancelledError, place: EventPosition): void {
+    const { continuation, operations } = this.#executor;
+    if (continuation.deferredCancel(place)) {
+      if (this.#rules.reachesLastHandlers) this.#record({ lateCancel: error });
+      this.#cancelHandlers();
+      return;
+    }
+    operations.cancel(this.#root, error);
     if (this.#state.type !== "notCalled") return;
     this.#state = { type: "ended", causes: null, ending: this.#encode({ type: "threw", error }) };
   }
@@ -211,9 +221,11 @@ export class FunctionExecution {
 
   /** True if no further exclusive handler may start. */
   holdsExclusive(isOfEndedScope = false): boolean {
-    const { failedHandler, handlers } = this.#causes;
+    const { failedHandler, handlers, lateCancel } = this.#causes;
     if (failedHandler !== null || handlers === "abandoned") return true;
     const { continuation: next } = this.#executor;
+    // A new call would escape the cancellation.
+    if (lateCancel !== null) return next.defers;
     // The next run may not have that handler. But an entity whose history is large has no room to handle its backlog first.
     return next.defers && (!isOfEndedScope || (next.isSuggested && !next.isAutomatic));
   }
@@ -235,9 +247,7 @@ export class FunctionExecution {
 
   /** Returns how the run ends without its handlers. Used when the function has ended and they wait for something that will not come. */
   endWithoutHandlers(): FunctionEnding | null {
-    const causes = { ...this.#causes, failedHandler: null };
-    const others = { failedSaga: null, next: this.#executor.continuation.next };
-    return chooseEnding(causes, others, this.#endingOptions());
+    return this.hasEnded ? this.#chooseEnding() : null;
   }
 
   /** Starts the clean-up although handlers are still waiting. */
@@ -287,7 +297,16 @@ export class FunctionExecution {
     const causes = { ...this.#causes, end, encodedEnd };
     if (this.#state.type !== "running") this.#record(causes);
     else this.#state = { type: "waitingForHandlers", causes, hasCleanUp: false };
+    this.#cancelHandlers();
     this.#advance();
+  }
+
+  /** Passes a late cancellation to the handlers in progress. It spares the function's `finally`, and so their calls on the outer context. */
+  #cancelHandlers(): void {
+    const { lateCancel, end } = this.#causes;
+    const { operations, signals } = this.#executor;
+    if (lateCancel === null || signals.running === 0) return;
+    operations.cancelAll(end === null ? this.#root.handlerCalls() : [this.#root], lateCancel);
   }
 
   get #causes(): EndCauses {
@@ -318,7 +337,8 @@ export class FunctionExecution {
   /** False for most runs, which therefore end in the turn in which their function does. */
   #mayOwe(): boolean {
     const { operations, continuation } = this.#executor;
-    const isContinuing = continuation.next !== null && this.#causes.failedHandler === null;
+    const { failedHandler, lateCancel } = this.#causes;
+    const isContinuing = continuation.next !== null && (failedHandler ?? lateCancel) === null;
     if (!this.#rules.waitsForCleanUp || isContinuing) return false;
     return !operations.isEmpty || operations.cleanUp !== null || this.#root.cancelledBy !== null;
   }
@@ -336,11 +356,13 @@ export class FunctionExecution {
   }
 
   #becomeEnded(): void {
+    this.#state = { type: "ended", causes: this.#causes, ending: this.#chooseEnding() };
+  }
+
+  #chooseEnding(): FunctionEnding | null {
     const { operations, continuation } = this.#executor;
-    const causes = this.#causes;
     const others = { failedSaga: operations.cleanUp?.failure ?? null, next: continuation.next };
-    const ending = chooseEnding(causes, others, this.#endingOptions());
-    this.#state = { type: "ended", causes, ending };
+    return chooseEnding(this.#causes, others, this.#endingOptions());
   }
 
   #encode(end: FunctionEnd): RunEndingCommand {

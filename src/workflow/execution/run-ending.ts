@@ -36,6 +36,7 @@ import type { Operation } from "./operation.ts";
 import { hasListener, suppressUnhandled } from "./promise-listeners.ts";
 import { handlersAround, type Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** The command that ends a run. */
 export type RunEndingCommand = RunComplete | RunFail;
@@ -126,7 +127,8 @@ export function encodeContinuing(
 ): FunctionEnding {
   const { workflowId, runId, consumedThrough, limitBytes } = options;
   try {
-    const { payload } = encodeChecked(input, { field: "ctx.continueAsNew: input", limitBytes });
+    const value: unknown = typeof input === "function" ? input() : input;
+    const { payload } = encodeChecked(value, { field: INPUT, limitBytes });
     const isIntended = end.type === "threw" && isInstance(end.error, WorkflowContinuedError);
     const lost = isIntended ? null : end;
     const next = { input: payload, workflowVersion: version, validates, lost };
@@ -202,11 +204,15 @@ export function endingOf(status: RunStatusName, command: Command): RunEnding {
 // clean-up.
 //
 // Invariant: an accepted message is consumed once, here or in the next run. While a handler or the clean-up is waiting, messages go to
-// this run, those set aside first; otherwise it might wait forever.
+// this run, those set aside first; otherwise it might wait forever. While a handler sleeps, so do those that have a handler, because they
+// may change what it does next; but not if the next run's input may be a copy, which would lose their effects.
 
 /** Input and version of the next run. */
 export interface NextRun {
+  /** The value, or a function that returns it. */
   readonly input: unknown;
+  /** True if the input may not show what handlers do after the call. @defaultValue false */
+  readonly isCopy?: boolean;
   readonly version: number;
   readonly validates: boolean;
 }
@@ -218,6 +224,10 @@ interface Deferred extends EventPosition {
 }
 
 const INPUT = "ctx.continueAsNew: input";
+/** Share of a history limit from which a sleeping handler keeps no messages in its run. A stream of them could otherwise fill the history. */
+const LATE_HISTORY_RATIO = 0.75;
+/** Events that the call of a handler is expected to add to the history. */
+const EVENTS_PER_CALL = 4;
 
 /** The continuation of one run on this node. */
 export class Continuation {
@@ -226,6 +236,9 @@ export class Continuation {
   #aside: Deferred[] = [];
   /** Waits that were open when the function asked to continue as new. They count as abandoned. */
   #abandonedWaits: ReadonlySet<Operation> | null = null;
+  /** Number of handlers that were in progress then, and of the messages taken since because a handler slept. */
+  #calls = 0;
+  #hasWarned = false;
 
   /** The Cancel that this run has consumed; null if there is none. */
   consumedCancel: EventPosition | null = null;
@@ -253,13 +266,20 @@ export class Continuation {
     const { version = run.workflowVersion, validates } = checkContinueOptions(options);
     const cancelledBy = operations.root.cancelledBy ?? scope.cancelledBy;
     if (cancelledBy !== null) return suppressUnhandled(Promise.reject(cancelledBy));
-    return suppressUnhandled(Promise.reject(this.#setNext({ input, version, validates })));
+    const late = (): unknown => this.#executor.callBetweenTurns(input as () => unknown);
+    const isFunction = typeof input === "function";
+    // The object that the function was given is the one that its handlers change.
+    const isOwn = typeof input === "object" && input === this.#executor.call.input;
+    const isCopy = !isFunction && !isOwn && input !== undefined;
+    const next = { input: isFunction ? late : input, isCopy, version, validates };
+    return suppressUnhandled(Promise.reject(this.#setNext(next)));
   }
 
   /** Continues a graph, also while it is undone: the next run gets the Cancel again. Returns the error that ends the function. */
   renew(input: unknown): Error {
     const error = this.#setNext({
       input,
+      isCopy: true,
       version: this.#executor.run.workflowVersion,
       validates: true,
     });
@@ -269,13 +289,14 @@ export class Continuation {
   }
 
   #setNext(next: NextRun): Error {
-    const { run, settings, call } = this.#executor;
+    const { run, settings, call, signals } = this.#executor;
     if (this.#next === null) {
       // The input is encoded after the last handler, which may add to it. Check it here, where an error still reaches the caller.
       const limitBytes = settings.payloadBytesMax - call.storedBytes;
       const field = call.storedBytes > 0 ? `${INPUT}, beside attributes and memo` : INPUT;
-      encodeChecked(next.input, { field, limitBytes });
+      if (typeof next.input !== "function") encodeChecked(next.input, { field, limitBytes });
       this.#next = next;
+      this.#calls = signals.running;
       this.#abandonedWaits = new Set(
         this.#waits().filter((wait) => handlersAround(wait.scope) === 0),
       );
@@ -304,12 +325,18 @@ export class Continuation {
 
   /** True while messages are kept for the next run. */
   get defers(): boolean {
-    return this.#next !== null && !this.#isAwaited();
+    if (this.#next === null || this.#isAwaited()) return false;
+    return this.#next.isCopy === true || !this.#isSleeping();
+  }
+
+  /** True if the function is about to continue as new and has a message that only the next run will reflect. */
+  get isBehind(): boolean {
+    return this.#aside.some(({ message }) => message !== null) && this.defers;
   }
 
   /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
   defer(message: Signal | Update, place: EventPosition): boolean {
-    if (!this.defers) return false;
+    if (this.#next === null || this.#isAwaited() || this.#maybeTakeLate(message)) return false;
     this.#aside.push({ ...place, message });
     return true;
   }
@@ -321,7 +348,17 @@ export class Continuation {
     return this.#next !== null;
   }
 
-  /** Called when a wait for a signal or a condition starts. */
+  /** Called when a variable is assigned. */
+  assigned(variable: string): void {
+    const input = this.#next?.input;
+    if (input === undefined || typeof input === "function") return;
+    this.#warn(
+      { variable },
+      "a variable was assigned after ctx.continueAsNew(), and the next run may lack the value",
+    );
+  }
+
+  /** Called when a wait or a sleep starts. */
   waitStarted(): void {
     if (this.#next === null) return;
     const { historyLength } = this.#executor.signals.backlog(false);
@@ -355,13 +392,57 @@ export class Continuation {
   async #deliverDeferred(): Promise<void> {
     // Let the waiting code run to its next await first.
     await Promise.resolve();
-    if (!this.#isAwaited() || !this.#executor.isActing()) return;
+    const isAwaited = this.#isAwaited();
+    if (!(isAwaited || this.#isSleeping()) || !this.#executor.isActing()) return;
     this.#executor.signals.resumeExclusive();
-    const aside = this.#aside;
-    this.#aside = aside.filter(({ message }) => message === null);
-    for (const { message, ...place } of aside) {
-      if (message !== null) deliverMessage(this.#executor, message, place);
+    for (const deferred of this.#aside.splice(0)) {
+      const { message, ...place } = deferred;
+      if (message !== null && (isAwaited || this.#maybeTakeLate(message)))
+        deliverMessage(this.#executor, message, place);
+      else this.#aside.push(deferred);
     }
+  }
+
+  #warn(fields: object, what: string): void {
+    if (this.#hasWarned || this.isAutomatic) return;
+    this.#hasWarned = true;
+    this.#executor.logger.warn(fields, `${what}; pass a function that returns the input`);
+  }
+
+  /** Counts a message and returns true if it has a handler, another handler sleeps, and the input will show its effect. */
+  #maybeTakeLate({ type, name }: Signal | Update): boolean {
+    if (!this.#isSleeping()) return false;
+    const { signals } = this.#executor;
+    const handler = signals.handlerOf(name, type === "Signal" ? "signal" : "update");
+    if (handler === null) return false;
+    if (this.#next?.isCopy === true) {
+      this.#warn(
+        { name },
+        "a message waits for the next run while a handler sleeps after ctx.continueAsNew()",
+      );
+      return false;
+    }
+    // One that only joins the backlog is carried over after all.
+    if (handler.isExclusive !== true || !signals.isLocked) this.#calls += 1;
+    return true;
+  }
+
+  /** True while a handler sleeps or waits for a promise, and the history has room for more calls. The room never grows again. */
+  #isSleeping(): boolean {
+    const { call, signals, consumedThrough, historyBytes } = this.#executor;
+    if (!call.rules.reachesLastHandlers || signals.running === 0) return false;
+    const events = consumedThrough + this.#calls * EVENTS_PER_CALL;
+    const size = {
+      historyLength: events / LATE_HISTORY_RATIO,
+      historyBytes: historyBytes / LATE_HISTORY_RATIO,
+    };
+    if (historyLimitStatus(size, call.historyLimits) === "full") return false;
+    for (const { work, scope, promise, isInner } of this.#executor.pending()) {
+      const { isWaiting, isMarker } = WORK_KINDS[work.type];
+      const waits = isWaiting && !isMarker && !isInner && hasListener(promise);
+      if (waits && handlersAround(scope) > 0) return true;
+    }
+    return false;
   }
 
   /** True while a handler, or the clean-up, waits for a signal or a condition. */

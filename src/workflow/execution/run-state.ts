@@ -4,7 +4,7 @@
  *
  * Invariants: of each cause the first one counts. Everything here follows from the history, so all nodes choose the same ending.
  */
-import { SagaFailedError } from "../../errors/index.ts";
+import { type CancelledError, SagaFailedError } from "../../errors/index.ts";
 import type { RunStart } from "../../model/commands/command.ts";
 import { isInstance } from "../../model/failure.ts";
 import {
@@ -28,6 +28,8 @@ export interface EndCauses {
   readonly failedHandler: RunEndingCommand | null;
   /** The error of a signal handler that was cancelled with the run. */
   readonly cancelledHandler: RunEndingCommand | null;
+  /** A cancellation that came after `continueAsNew`. It reaches the handlers, and ends the next run. */
+  readonly lateCancel: CancelledError | null;
   /**
    * `awaited`: the run waits for its handlers. `late`: the same, and one was called after the function ended. `abandoned`: the leader
    * has given up on them.
@@ -41,6 +43,7 @@ export const NO_CAUSES: EndCauses = {
   encodedEnd: null,
   failedHandler: null,
   cancelledHandler: null,
+  lateCancel: null,
   handlers: "awaited",
 };
 

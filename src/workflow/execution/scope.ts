@@ -137,6 +137,19 @@ export class Scope {
     return above ?? (isOpen && this.#parent.cancelledBy !== null ? "shield" : null);
   }
 
+  /** True if an open shielded scope lies between this scope and `top`, whether or not anything is cancelled. */
+  isShieldedFrom(top: Scope): boolean {
+    if (this === top || this.#parent === null) return false;
+    return (this.#isShielded && !this.#hasEnded) || this.#parent.isShieldedFrom(top);
+  }
+
+  /** Returns the outermost handler calls that a cancellation of this scope would reach. */
+  handlerCalls(): Scope[] {
+    if (handlersAround(this) > 0) return [this];
+    const children = [...(this.#children?.values() ?? [])];
+    return children.flatMap((child) => (child.#isShielded ? [] : child.handlerCalls()));
+  }
+
   /** Called when a saga's step in this scope succeeds after its cancellation. Marks the outermost cancelled scope of the saga. */
   succeededLate(): void {
     const isInner = this !== this.saga?.scope && !this.#isShielded;

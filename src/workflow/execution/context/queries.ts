@@ -33,7 +33,7 @@ export interface Question {
   readonly follow?: boolean | undefined;
 }
 
-/** Answer of a run that is about to continue as new: ask the next run. Unambiguous, because no payload is empty. */
+/** Answer of a run that is about to continue as new, or to register its handlers: ask again. Unambiguous, because no payload is empty. */
 export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
@@ -85,17 +85,25 @@ export function handleQueries(
 }
 
 /**
- * Runs a query and returns the encoded answer. The run must be between two turns.
+ * Runs a query and returns the encoded answer. The run must be between two turns. `mayWait` is false if the run is not going to move on,
+ * so that QUERY_NEXT_RUN would never become an answer.
  * @throws {HandlerNotFoundError}
  * @throws {QueryFailedError}
  */
-export function answerQuery(executor: RunExecutor, question: Question): Uint8Array {
+export function answerQuery(
+  executor: RunExecutor,
+  question: Question,
+  mayWait = false,
+): Uint8Array {
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
+  const waits = mayWait && !executor.isHeld;
   // Only the next run reflects the messages that were sent meanwhile.
-  if (follow && executor.ending?.type === "RunContinueAsNew") return QUERY_NEXT_RUN;
+  const isStale = executor.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
+  if (waits && follow && isStale) return QUERY_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
+    if (waits && isOpeningVariables(executor)) return QUERY_NEXT_RUN;
     const known = executor.queries.names();
     const call = `query ${JSON.stringify(name)}`;
     throw new HandlerNotFoundError({ workflowId, call, known, hasBegun: executor.call.isCalled });
@@ -110,6 +118,14 @@ export function answerQuery(executor: RunExecutor, question: Question): Uint8Arr
     throw new QueryFailedError({ workflowId, queryName: name, cause });
   }
 }
+
+/** True while the function waits only for the first values of variables. It usually registers its handlers next. */
+export function isOpeningVariables(executor: RunExecutor): boolean {
+  const pending = [...executor.pending()];
+  return pending.length > 0 && pending.every(({ key }) => FIRST_VALUE.test(key));
+}
+
+const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
 
 /** @throws {InvalidArgumentError} when a user function that must be synchronous returned a promise. */
 export function assertNoPromise(answer: unknown, field: string): unknown {

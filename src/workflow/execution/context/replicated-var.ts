@@ -158,6 +158,7 @@ export function openVariable<T>(
       executor.enter(call);
     },
     assign: (work, hooks) => {
+      executor.continuation.assigned(name);
       const isShielded =
         rules.waitsForCleanUp && scope.cancelledBy !== null && executor.cleanUp.isShielding;
       if (!isShielded) return calls.create(base, { name, work, hooks }).promise;

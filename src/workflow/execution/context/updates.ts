@@ -16,7 +16,7 @@ import { failedSagaIn } from "../run-ending.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { ReceivedSignal, SignalHandler } from "../signals.ts";
 import { callHandler } from "../unhandled.ts";
-import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
+import { assertNoPromise, isOpeningVariables, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { assertFunction, checkBoolean } from "./scope-operations.ts";
 
@@ -247,14 +247,6 @@ export function validateUpdate(
 }
 
 const VERDICT = "the answer of a validator";
-
-/** True while the function waits only for the first values of variables. It usually registers its handlers next. */
-function isOpeningVariables(executor: RunExecutor): boolean {
-  const pending = [...executor.pending()];
-  return pending.length > 0 && pending.every(({ key }) => FIRST_VALUE.test(key));
-}
-
-const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
 
 const HELD =
   "the run is paused, and this update cannot be validated until an earlier pending update has been handled";
