@@ -110,6 +110,96 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
 
   type Timing = StepOptions & { ms?: number; undoMs?: number };
 
+  describe("a shield that is open in a branch of a saga", () => {
+    const SHIELD = { shield: true };
+
+    test.each(["cancelled", "failed"])("holds when the saga is %s", async (status) => {
+      const world = new World();
+      await world.start((ctx) =>
+        ctx.saga("order", async (saga) => {
+          await world.do(saga, "charge");
+          const cleanUp = async (shielded: Saga): Promise<void> => {
+            await shielded.step("unmount", world.effect("unmount", 400));
+            await shielded.saga("inner", (inner) => world.do(inner, "release", { ms: 400 }));
+          };
+          const other = status === "failed" ? world.fail(saga, 100) : saga.sleep("1h");
+          await Promise.all([saga.scope("clean-up", cleanUp, SHIELD), other]);
+        }),
+      );
+      if (status === "cancelled") await world.cancelAfter(100);
+      const log = ["charge", "unmount", "release", "undo release", "undo charge"];
+      expect(await world.end()).toMatchObject({ status, log });
+    });
+
+    test("does not keep it from compensating while it sleeps, and starts no step afterwards", async () => {
+      const world = new World();
+      await world.start((ctx) =>
+        ctx.saga("order", async (saga) => {
+          await world.do(saga, "charge", { undoMs: 5000 });
+          const loop = async (shielded: Saga): Promise<void> => {
+            for (;;) {
+              await shielded.step("renew", world.effect("renew", 400));
+              await shielded.sleep("1s");
+            }
+          };
+          await Promise.all([saga.scope("lease", loop, SHIELD), saga.sleep("1h")]);
+        }),
+      );
+      await world.cancelAfter(100);
+      const log = ["charge", "renew", "undo charge"];
+      expect(await world.end()).toMatchObject({ status: "cancelled", log });
+    });
+  });
+
+  test("a failed saga that no code could catch fails a run that ends without its handlers", async () => {
+    const world = new World();
+    await world.start(async (ctx) => {
+      ctx.onSignal("wait", async (own) => void (await own.waitForSignal("never")));
+      const lost = ctx.saga("order", async (saga) => {
+        saga.addCompensation("refund", () => Promise.reject(new Error("no refund")), ONCE);
+        await world.fail(saga, 200);
+      });
+      await Promise.race([lost, ctx.sleep(100)]);
+      await ctx.sleep(500);
+    });
+    for (let sent = 0; sent < 2; sent += 1) {
+      await world.node.wait(world.run.signal("wait"));
+      await world.node.advance(1000);
+    }
+    const cause = expect.any(SagaFailedError);
+    expect(await world.end()).toMatchObject({ status: "failed", cause });
+  });
+
+  test("a map that a cancelled function returns causes no warning", async () => {
+    const world = new World();
+    await world.start(async (ctx) => {
+      await ctx.sleep("1h").catch(() => {});
+      return ctx.map("items", [1], (item) => item.sleep("1s"));
+    });
+    await world.cancelAfter(100);
+    expect(await world.end()).toMatchObject({ status: "cancelled" });
+    expect(world.lines.filter(({ level }) => level === "warn")).toEqual([]);
+  });
+
+  test("a message is left to the next run, with a warning, if continueAsNew may have got a copy of the state", async () => {
+    const world = new World();
+    await world.start(async (ctx) => {
+      let total = 0;
+      ctx.onSignal("add", async (own) => {
+        total += 1;
+        world.log.push(`run ${ctx.runNumber}`);
+        await own.sleep("1s");
+      });
+      await ctx.condition(() => total > 0);
+      if (ctx.runNumber === 1) await ctx.continueAsNew({ total } as never);
+    });
+    for (let sent = 0; sent < 2; sent += 1) await world.node.wait(world.run.signal("add"));
+    await world.node.advance(5000);
+    expect(new Set(world.log)).toEqual(new Set(["run 1", "run 2"]));
+    const warned = world.lines.filter(({ level }) => level === "warn");
+    expect(warned).toMatchObject([{ message: expect.stringContaining("waits for the next run") }]);
+  });
+
   describe("a saga that is cancelled with an attempt in flight", () => {
     const ways: Record<string, (world: World, saga: Saga) => Promise<unknown>> = {
       compensate: (world, saga) => world.do(saga, "charge", { ms: 400 }),

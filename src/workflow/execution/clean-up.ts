@@ -72,6 +72,8 @@ export class SagaCleanUp extends CleanUp {
   #reject: (error: unknown) => void = () => {};
   #leftWith: CancelledError | null = null;
   #isInterrupted = false;
+  /** True once nothing is left to wait for. */
+  #isCompensating = false;
 
   /** Registers a saga that starts in `scope`. */
   constructor(executor: RunExecutor, scope: Scope) {
@@ -98,10 +100,12 @@ export class SagaCleanUp extends CleanUp {
 
   /** Returns the error for a step or a call to another run that may not start, because this saga or one around it has failed. */
   refusal(operation: Operation): CancelledError | null {
-    return WORK_KINDS[operation.work.type].hasEffect ? this.refusalIn(operation.scope) : null;
+    if (!WORK_KINDS[operation.work.type].hasEffect) return null;
+    if (this.#leftWith !== null && !this.#spares(operation.scope)) return this.#leftWith;
+    return this.outer?.refusal(operation) ?? null;
   }
 
-  /** The same for any step in a scope. */
+  /** Returns the error of the failed saga around a scope that is not its clean-up; null if there is none. */
   refusalIn(scope: Scope): CancelledError | null {
     if (this.#leftWith !== null && !this.#isCleanUp(scope)) return this.#leftWith;
     return this.outer?.refusalIn(scope) ?? null;
@@ -114,17 +118,18 @@ export class SagaCleanUp extends CleanUp {
     // The attempts in flight are not aborted: one that is cut off may have taken effect without returning what its compensation needs.
     for (const operation of this.operations) {
       const isRunning = operation.work.type === "step" && operation.stoppedBy === null;
-      if (isRunning && !this.#isCleanUp(operation.scope)) operations.stop(operation, error);
+      if (isRunning && !this.#spares(operation.scope)) operations.stop(operation, error);
     }
     await this.until(() => !some(this.operations, ({ stoppedBy }) => stoppedBy !== null));
     // Cancel the rest of the scope, which would otherwise work on undone results.
     operations.cancel(this.scope, error);
-    let sagas = [...this.sagas].filter(({ scope }) => !this.#isCleanUp(scope));
+    let sagas = [...this.sagas].filter(({ scope }) => !this.#spares(scope));
     do {
       this.cancelSagas(sagas, error);
       await this.#untilQuiet();
       sagas = [...this.sagas];
     } while (sagas.length > 0);
+    this.#isCompensating = true;
   }
 
   /** Called when the saga has completed or has been undone. */
@@ -140,13 +145,15 @@ export class SagaCleanUp extends CleanUp {
     const { cleanUp } = this.executor;
     const isShielding = some(
       cleanUp.shields,
-      (scope) => this.#isAround(scope) && this.#isCleanUp(scope),
+      (scope) => this.#isAround(scope) && this.#spares(scope),
     );
     if (isShielding && some(this.executor.pending(), ({ work }) => work.type === "assign"))
       return true;
-    return some(this.operations, (operation) => {
-      if (operation.isInner) return false;
-      return operation.scope.cancelledBy !== null || this.#isCleanUp(operation.scope);
+    return some(this.operations, ({ isInner, scope, work }) => {
+      if (isInner) return false;
+      if (scope.cancelledBy !== null || this.#isCleanUp(scope)) return true;
+      // An earlier shield may be a loop in the background, so its sleeps and waits do not count.
+      return this.#spares(scope) && !WORK_KINDS[work.type].isWaiting;
     });
   }
 
@@ -166,6 +173,12 @@ export class SagaCleanUp extends CleanUp {
 
   #isCleanUp(scope: Scope): boolean {
     return scope.shieldBelow(this.scope) === "cleanUp";
+  }
+
+  /** True if the work in a scope goes on although the saga is left: clean-up, and any other shield until the compensations start. */
+  #spares(scope: Scope): boolean {
+    const keepsShields = this.executor.call.rules.keepsEarlierShields && !this.#isCompensating;
+    return keepsShields ? scope.isShieldedFrom(this.scope) : this.#isCleanUp(scope);
   }
 
   *#around(): Iterable<CleanUp> {
