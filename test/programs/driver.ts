@@ -26,8 +26,6 @@ import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
 /** Workflow id of the root. Those of its children start with it. */
 export const ROOT_ID = "main";
-/** Each becomes true when the engine gets it right. The fork of a blocked fork takes the result that its source was refused. */
-const PENDING = { forksBlockedForks: false };
 /** Longer than any program takes, in virtual time. */
 const END_TIMEOUT = "2h";
 /** Time after which a run that has not ended may turn out to be a blocked fork. */
@@ -295,7 +293,7 @@ class Driver {
     const run = await this.#root.describe();
     const [from] = run.owedCompensations;
     if (run.status === "completed" && from === undefined) return;
-    const isBlocked = PENDING.forksBlockedForks && ledger.blockedForks.has(runName(run));
+    const isBlocked = ledger.blockedForks.has(runName(run));
     if (run.status === "running" && !isBlocked) return;
     // The oracle tells by their times which fork started a child.
     if (ledger.forks.length > 0) await this.#runtime.sleep(1);

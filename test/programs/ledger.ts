@@ -131,6 +131,8 @@ export class Ledger {
   readonly warned: (RunRef & { readonly operation: string })[] = [];
   /** Compensations that the log has named as failed. */
   readonly failedUndos: (RunRef & { readonly operation: string })[] = [];
+  /** Kept steps that a warning has named as not compensated. */
+  readonly unreached: (RunRef & { readonly operation: string })[] = [];
   /** A sibling has settled a `Promise.all` or `Promise.race` while a run of the old code was awaiting a new marker in it. */
   hasOvertakenMarker = false;
   /** Positions at which nodes were killed. */

@@ -28,6 +28,8 @@ export const EXEMPTIONS = [
   "a result arrived after its run was cut",
   "a compensation failed",
   "an added compensation may have undone a step of unknown outcome",
+  "an added compensation of a failed step was taken for that of another",
+  "a fork warned that it had not reached the step",
   "a child started over",
   "the user chose to repeat",
   "no history tells two calls apart",
@@ -63,6 +65,10 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses("clean-up was cut short", facts.isCut(run)) ||
         facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect)) ||
         facts.excuses("a result arrived after its run was cut", facts.wasAbandoned(effect)) ||
+        facts.excuses(
+          "a fork warned that it had not reached the step",
+          facts.isUnreached(effect, run),
+        ) ||
         facts.excuses(
           "a compensation failed",
           facts.hasFailedUndo(run, site.path) || facts.owesUndo(run, site.path),
@@ -181,6 +187,10 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses(
           "an added compensation may have undone a step of unknown outcome",
           facts.mayBeUndone(early),
+        ) ||
+        facts.excuses(
+          "an added compensation of a failed step was taken for that of another",
+          facts.hasStandIn(early),
         )
       )
         continue;
@@ -483,6 +493,27 @@ class Facts {
           forks.includes(this.run(undo.run)),
       )
     );
+  }
+
+  /**
+   * The step has no compensation, and one ran in its saga that was added before a step without a result. The history of
+   * `a(); addCompensation("x"); b()` is the same whether `x` undoes `a` or `b`, and the guide promises the first.
+   */
+  hasStandIn({ by: { site, run } }: Effect): boolean {
+    const forks = this.forksOf(this.run(run));
+    const isStandIn = (undo: Attempt): boolean =>
+      undo.site.work.undo === "addCompensation" &&
+      undo.site.sagas[0] === site.sagas[0] &&
+      forks.includes(this.run(undo.run)) &&
+      this.receipt(this.run(undo.run), undo.site.path) === undefined;
+    return site.work.undo === undefined && this.undos.some(isStandIn);
+  }
+
+  /** A fork undid the saga before its function had called the kept step, so it did not have the compensation. */
+  isUnreached({ by }: Effect, fork: EndedRun): boolean {
+    const isNamed = (line: RunRef & { operation: string }): boolean =>
+      runName(line) === runName(fork) && line.operation === by.operation;
+    return this.receipt(fork, by.site.path) === undefined && this.ledger.unreached.some(isNamed);
   }
 
   /** The second attempt is in a later run, because of `afterFailure: "repeat"` or of a child that was not resumed. */

@@ -166,6 +166,8 @@ describeModes(MODES, (mode, test) => {
         return settled(["ada", "bob"].map(pay));
       });
       expect(await story.repair()).toMatch(/^ForkMismatchError/);
+      // The timers of the blocked fork have fired meanwhile.
+      expect(await story.fork()).toMatch(/^ForkMismatchError/);
       expect(story.text).toBe("check bob, pay bob, mail bob: pay bob, check ada");
     });
   }
@@ -320,6 +322,55 @@ describeModes(MODES, (mode, test) => {
       expect(story.text).toBe(text);
     });
   }
+
+  for (const between of [[], ["log"]]) {
+    test(`fork: a call after repeated error handling of its name is not made twice: [${between}]`, async () => {
+      const story = new Story("check");
+      await using _ = await story.fail(mode, async (ctx) => {
+        const checked = story.step(ctx, "check");
+        await checked.catch(() => story.step(ctx, "pay voucher", { afterFailure: "repeat" }));
+        for (const what of [...between, "pay salary"]) await story.step(ctx, what);
+        await checked;
+      });
+      const before = story.text;
+      expect(await story.repair()).toMatch(/^ForkMismatchError/);
+      expect(story.text).toBe(`${before}, check`);
+    });
+  }
+
+  test("fork: a loop whose catch shares a name with its good path repeats only that", async () => {
+    const story = new Story("pay ada");
+    await using _ = await story.fail(mode, (ctx) =>
+      each(async (name) => {
+        try {
+          await story.step(ctx, `pay ${name}`);
+          await story.step(ctx, `status ${name} paid`);
+        } catch (error) {
+          await story.step(ctx, `status ${name} failed`, { afterFailure: "repeat" });
+          throw error;
+        }
+      }),
+    );
+    const before = story.text;
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe(`${before}, pay ada, status ada paid`);
+  });
+
+  test("fork: does not start an atMostOnce step again that has timed out", async () => {
+    const story = new Story("slow");
+    let starts = 0;
+    const pay = async (): Promise<void> => {
+      starts += 1;
+      if (story.broken.size > 0) await story.runtime.sleep("1h");
+    };
+    const options = { semantics: "atMostOnce", timeout: "1m" } as const;
+    await using _ = await story.fail(mode, (ctx) => ctx.step("pay", pay, options));
+    const before = starts;
+    expect(await story.repair()).toBe("failed");
+    expect(starts).toBe(before);
+    await story.fork({ from: "step:pay" });
+    expect(starts).toBe(before + 1);
+  });
 
   test("fork: repeats what an earlier fork, which failed again, had kept", async () => {
     const story = new Story("charge");

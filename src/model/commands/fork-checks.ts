@@ -5,9 +5,10 @@ import { choice, flag, malformed, text, uint32 } from "../wire/wire.ts";
 
 /**
  * What the fork does with a call. `kept`: it has the result. `afterFailure`: the same, and the call was made after the failure. `failed`:
- * it makes the call again. `unknown`: the same, and the first call may have had its effect. `other`: it has passed the call, or repeats it.
+ * it makes the call again. `unknown`: the same, and the first call may have had its effect. `repeated`: it makes the call again
+ * because of the step's `afterFailure`. `other`: it has passed the call, or makes it again for another reason.
  */
-const FATES = ["other", "kept", "afterFailure", "failed", "unknown"] as const;
+const FATES = ["other", "kept", "afterFailure", "failed", "unknown", "repeated"] as const;
 
 /** A step, or a call to another run, of a run before the fork. */
 export interface OldCall {
@@ -31,6 +32,8 @@ export interface ForkChecks {
   readonly pastEnds: readonly string[];
   /** True if the caller of `fork` has chosen what becomes of the calls after the failure. */
   readonly isChosen: boolean;
+  /** The old run made a call after this copied event, so no check had blocked it up to there. */
+  readonly passedThrough: number;
 }
 
 /** Returns a key without its counts, which is the same for all calls that one line of code makes. */
@@ -63,7 +66,7 @@ export function checksToWire({ calls, ...rest }: ForkChecks): raftwork.ForkCheck
     fate: FATES.indexOf(fate),
     follows: (follows && numbers.get(follows)) ?? 0,
   }));
-  return { calls: wire, pastEnds: [...rest.pastEnds], isChosen: rest.isChosen };
+  return { ...rest, calls: wire, pastEnds: [...rest.pastEnds] };
 }
 
 /** Decodes the checks. @throws {MalformedBytesError} */
@@ -81,5 +84,10 @@ export function checksFromWire(wire: raftwork.ForkChecks.$Properties): ForkCheck
     });
   }
   const pastEnds = (wire.pastEnds ?? []).map((key) => text(key, field));
-  return { calls, pastEnds, isChosen: flag(wire.isChosen, field) };
+  return {
+    calls,
+    pastEnds,
+    isChosen: flag(wire.isChosen, field),
+    passedThrough: uint32(wire.passedThrough, field),
+  };
 }

@@ -45,6 +45,7 @@ import {
   isCompensation,
   isInterruption,
   isMessage,
+  isUnknown,
   readSourceHistory,
   terminationAt,
 } from "./fork-events.ts";
@@ -467,7 +468,9 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     before?.keyOwners[0]?.path === "" ? before.keyOwners : [{ path: "", runId: run.runId }];
   const renewed = new Set(plan.renewed);
   const unknown = [
-    ...later.filter(isInterruption).map(({ key }) => key),
+    ...later
+      .filter((event) => event.type === "Checkpoint" && isUnknown(event))
+      .map(({ key }) => key),
     ...(run.startedSteps ?? []),
   ];
   return {

@@ -156,14 +156,17 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     if (!links.has(key) || isCompensation(event) || event.isGate) continue;
     const isHeld = seq < place ? event.isForeign : isKept.has(event);
     if (isHeld && type !== "ChildEnded") fates.set(key, "kept");
-    // A child that has failed keeps its start if the fork adopts it.
+    else if (seq >= place && isEffect(event) && event.afterFailure === "repeat")
+      fates.set(key, "repeated");
     else if (seq >= place && !isHeld && hasFailed(event))
+      // A child that has failed keeps its start if the fork adopts it.
       fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
   }
   for (const key of plan.unknown) fates.set(key, "unknown");
   for (const key of plan.afterFailure)
     if (fates.get(key) === "kept") fates.set(key, "afterFailure");
-  if ([...fates.values()].every((fate) => fate === "failed")) return undefined;
+  if ([...fates.values()].every((fate) => fate === "failed" || fate === "repeated"))
+    return undefined;
   const isOwn = ({ type, isForeign }: EventSummary): boolean =>
     type !== "StepAttemptFailed" && !isForeign;
   const isCopied = new Set(
@@ -189,7 +192,9 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     }
   }
   const pastEnds = isChosen ? [] : pastEndsOf([...calls.values()], run.events);
-  return { calls: [...calls.values()], pastEnds, isChosen };
+  const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
+  const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
+  return { calls: [...calls.values()], pastEnds, isChosen, passedThrough };
 }
 
 /**

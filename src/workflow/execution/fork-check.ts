@@ -7,7 +7,7 @@
  *
  * Invariant: the calls of a turn are checked before any of them gets a result or is dispatched. The verdict follows from the history.
  */
-import { scopeOfKey } from "../../model/base/operation-key.ts";
+import { compareOperationKeys, scopeOfKey } from "../../model/base/operation-key.ts";
 import {
   type ForkChecks,
   type OldCall,
@@ -32,7 +32,9 @@ export class ForkCheck {
   /** Number of old calls of each shape. */
   readonly #shapes = new Map<string, number>();
   readonly #failedShapes = new Set<string>();
-  /** The old calls with results that the fork has not reached, by their counter and the key that they follow. */
+  /** The old calls with results that the fork has not reached, by their counter. */
+  readonly #results = new Map<string, Set<OldCall>>();
+  /** The same, by their counter and the key that they follow. */
   readonly #unclaimed = new Map<string, Set<OldCall>>();
   /** For each step that has ended, by seq: the last old call in its branch. */
   readonly #branches = new Map<number, string>([[0, START_CALL]]);
@@ -53,9 +55,8 @@ export class ForkCheck {
       this.#shapes.set(shape, (this.#shapes.get(shape) ?? 0) + 1);
       if (fate === "failed" || fate === "unknown") this.#failedShapes.add(shape);
       if (key === START_CALL) this.#states.set(call, "made");
-      if (follows === null || !stands(call)) continue;
-      const place = placeOf(key, follows.key);
-      this.#unclaimed.set(place, (this.#unclaimed.get(place) ?? new Set()).add(call));
+      if (hasResult(call)) addTo(this.#results, counterOf(key), call);
+      if (follows !== null && stands(call)) addTo(this.#unclaimed, placeOf(key, follows.key), call);
     }
   }
 
@@ -80,13 +81,13 @@ export class ForkCheck {
     if (this.#created.length === 0) return null;
     const created = this.#created.filter(({ isSettled }) => !isSettled);
     this.#created = [];
-    // An earlier fork has passed the copied events, perhaps with other checks.
-    const isCopied = this.#executor.consumedThrough < this.#copiedThrough;
+    // An earlier fork has passed these turns, perhaps with other checks.
+    const isPassed = this.#executor.consumedThrough < this.#checks.passedThrough;
     const checks = [this.#againstOldCall, this.#againstOtherCalls];
-    for (const check of isCopied ? checks.slice(0, 1) : checks) {
+    for (const check of isPassed ? checks.slice(0, 1) : checks) {
       for (const operation of created) {
         const reason = check(operation);
-        if (reason !== null && !isCopied) return { key: operation.key, reason };
+        if (reason !== null && !isPassed) return { key: operation.key, reason };
       }
     }
     return null;
@@ -97,8 +98,18 @@ export class ForkCheck {
     if (call === undefined) return null;
     const wasSkipped = this.#states.get(call) === "skipped";
     this.#states.set(call, "made");
+    this.#results.get(counterOf(call.key))?.delete(call);
     this.#unclaimed.get(placeOf(call.key, call.follows?.key ?? ""))?.delete(call);
-    if (wasSkipped && call.fate !== "other") return "the fork has already used a later result";
+    const later =
+      stands(call) || (!wasSkipped && call.fate !== "repeated")
+        ? undefined
+        : this.#nextResult(call);
+    if (wasSkipped && (later !== undefined || (call.fate !== "other" && call.fate !== "repeated")))
+      return "the fork has already used a later result";
+    // Without the option it is not the error handling of the old run: it is a new call, or the one after that.
+    const isOther = call.fate === "repeated" && operation.facts?.afterFailure !== "repeat";
+    if (isOther && later !== undefined && !this.#hasRoundBetween(call, later))
+      return `the old run may have made that call as ${later.key}`;
     const skipped: OldCall[] = [];
     let last = call.follows;
     for (; last !== null && !this.#states.has(last); last = last.follows) skipped.push(last);
@@ -106,7 +117,7 @@ export class ForkCheck {
     // Without recorded calls, what a call follows is guessed from times, which holds only for a run that does one thing at a time.
     if (waiting === null && !this.#isRecorded && this.#executor.operations.awaitable > 1)
       return null;
-    const round = skipped.find((one) => hasResult(one) && this.#failedShapes.has(shapeOf(one.key)));
+    const round = skipped.find((one) => this.#isRound(one));
     const before = round?.key ?? waiting;
     if (before === null) for (const one of skipped) this.#states.set(one, "skipped");
     else if (!stands(call)) this.#states.set(call, "moved");
@@ -148,6 +159,24 @@ export class ForkCheck {
     return null;
   }
 
+  /** Returns the next call of the same counter whose result is kept. */
+  #nextResult({ key }: OldCall): OldCall | undefined {
+    for (const call of this.#results.get(counterOf(key)) ?? [])
+      if (compareOperationKeys(call.key, key) > 0) return call;
+    return undefined;
+  }
+
+  /** True for a later round of a step that failed, which has succeeded. */
+  #isRound(call: OldCall): boolean {
+    return hasResult(call) && this.#failedShapes.has(shapeOf(call.key));
+  }
+
+  #hasRoundBetween(first: OldCall, last: OldCall): boolean {
+    for (let call = last.follows; call !== null && call !== first; call = call.follows)
+      if (this.#isRound(call)) return true;
+    return false;
+  }
+
   get #isRecorded(): boolean {
     return this.#executor.call.rules.recordsCalls;
   }
@@ -172,5 +201,13 @@ function stands(call: OldCall): boolean {
 
 /** Identifies the calls of one counter that follow one call. */
 function placeOf(key: string, follows: string): string {
-  return `${key.slice(0, key.lastIndexOf("#"))}#${follows}`;
+  return `${counterOf(key)}#${follows}`;
+}
+
+function counterOf(key: string): string {
+  return key.slice(0, key.lastIndexOf("#"));
+}
+
+function addTo(sets: Map<string, Set<OldCall>>, key: string, call: OldCall): void {
+  sets.set(key, (sets.get(key) ?? new Set()).add(call));
 }

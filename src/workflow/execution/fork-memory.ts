@@ -204,6 +204,20 @@ export class ForkMemory {
     return oldest.event;
   }
 
+  /** Called when a saga compensates. It knows only the compensations of the steps that its function has reached. */
+  undoing({ path }: Scope): void {
+    for (const [key, [event]] of this.#held) {
+      const command = event?.command;
+      if (command?.type !== "Checkpoint" || command.outcome.type !== "value") continue;
+      if (!key.startsWith(path) || !key.includes("step:") || compensatedSaga(key) !== undefined)
+        continue;
+      this.#executor.logger.warn(
+        { key },
+        "a fork undoes a saga before it has reached a step of the old run; that step is not compensated",
+      );
+    }
+  }
+
   /** Warns once for the calls of a loop. */
   #warn(key: string): void {
     if (this.#warned.has(shapeOf(key))) return;

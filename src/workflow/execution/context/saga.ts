@@ -124,6 +124,7 @@ export class SagaRun {
       await Promise.allSettled(this.#earlier.sagas);
     }
     if (hooks !== undefined) await hooks.left();
+    executor.fork?.undoing(scope);
     const compensations = this.#compensations.toReversed();
     const inner = [...(scope.saga?.innerFailures ?? [])].filter((error) => error !== cause);
     const errors = [...(hooks?.errors ?? []), ...inner.flatMap((error) => error.errors)];
