@@ -8,7 +8,7 @@
  */
 import { pathsAround, scopeOfKey } from "../model/base/operation-key.ts";
 import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
-import type { Checkpoint, Command } from "../model/commands/command.ts";
+import type { Checkpoint, Command, StepAttemptFailed } from "../model/commands/command.ts";
 import { isOpenFailure, type RunRecord } from "../model/run-record.ts";
 import { owedKey, type RunName, statusKey } from "../model/state/state-keys.ts";
 import type { Debt, MachineRun } from "./active-runs.ts";
@@ -16,14 +16,15 @@ import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { putRunRecord } from "./run-events.ts";
 import type { RunView } from "./run-view.ts";
 
-/** Records the outcome of a compensation. */
+/** Records the outcome of a compensation, or of an attempt: the run may end before the next one. */
 export function noteCompensation(
   run: MachineRun,
-  { key, outcome }: Checkpoint,
+  command: Checkpoint | StepAttemptFailed,
   changes: BatchChanges,
 ): void {
   const { owed = [] } = run;
-  const hasFailed = outcome.type === "failure";
+  const { key } = command;
+  const hasFailed = command.type !== "Checkpoint" || command.outcome.type === "failure";
   if (hasFailed === owed.includes(key)) return;
   run.owed = hasFailed ? [...owed, key] : owed.filter((one) => one !== key);
   putRunRecord(run, changes);

@@ -92,6 +92,7 @@ export function applyToRun(
     case "StepPlaced":
       return recordAttemptWorker(run, command, changes);
     case "StepAttemptFailed":
+      if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);
       return failAttempt(run, { ...entry, command }, changes);
     case "StepHeartbeat":
       return keepHeartbeat(run, command, changes);

@@ -65,6 +65,7 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses("clean-up was cut short", facts.isCut(run)) ||
         facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect)) ||
         facts.excuses("a result arrived after its run was cut", facts.wasAbandoned(effect)) ||
+        facts.excuses("the user chose to repeat", facts.isDropped(effect, run)) ||
         facts.excuses(
           "a fork warned that it had not reached the step",
           facts.isUnreached(effect, run),
@@ -209,6 +210,8 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
       const isFork = runName(first.run) !== runName(second.run);
       if (isFork && (effect === undefined || effect.undoneBy.length > 0)) continue;
       if (facts.isRepeatedOnPurpose(first, second)) continue;
+      const standIn = "an added compensation of a failed step was taken for that of another";
+      if (isFork && effect && facts.excuses(standIn, facts.hasStandIn(effect))) continue;
       if (
         isFork &&
         effect &&
@@ -523,6 +526,11 @@ class Facts {
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
         this.excuses("the user chose to repeat", this.#mayRepeat(first)))
     );
+  }
+
+  /** A fork does not have the result because of "repeat", so its saga does not have the compensation. */
+  isDropped({ by }: Effect, fork: EndedRun): boolean {
+    return fork !== this.run(by.run) && this.#mayRepeat(by);
   }
 
   /** "repeat" was said for a step after an error. If the function throws an error of its own, marked steps right before that count too. */

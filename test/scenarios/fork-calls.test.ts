@@ -195,7 +195,7 @@ describeModes(MODES, (mode, test) => {
         await story.step(ctx, `call pay ${name}`);
       }),
     );
-    expect(await story.repair()).toMatch(/^ForkMismatchError.*afterFailure: "keep"/);
+    expect(await story.repair({ afterFailure: "keep" })).toMatch(/^ForkMismatchError.*more rounds/);
     expect(story.text.match(/pay \w+/g)).toEqual(["pay bob", "pay cyd"]);
   });
 
@@ -209,6 +209,131 @@ describeModes(MODES, (mode, test) => {
     expect(await story.fork({ afterFailure: "keep" })).toBe("completed");
     expect(story.text).toBe("pay bob, pay cyd, pay ada, pay dee");
   });
+
+  test("fork: is blocked before a repaired item shifts the items of a later map", async () => {
+    const story = new Story("check ada");
+    await using _ = await story.fail(mode, async (ctx) => {
+      const errors: unknown[] = [];
+      const checks = await ctx.map("check", PEOPLE, (item, name) =>
+        story.step(item, `check ${name}`).catch((error: unknown) => void errors.push(error)),
+      );
+      const passed = PEOPLE.filter((_name, at) => checks[at] !== undefined);
+      await ctx.map("pay", passed, (item, name) => story.step(item, `pay ${name}`));
+      if (errors.length > 0) throw errors[0];
+    });
+    const before = story.text;
+    expect(await story.repair({ afterFailure: "keep" })).toMatch(/^ForkMismatchError/);
+    expect(story.text).toBe(`${before}, check ada`);
+  });
+
+  for (const form of ["map", "loop"]) {
+    test(`fork: a new marker does not replace the steps that the items of a ${form} have completed`, async () => {
+      const story = new Story("pay ada");
+      await using _ = await story.fail(mode, (ctx) => {
+        const pay = (item: WorkflowContext, name: string): Promise<string> =>
+          story.step(
+            item,
+            story.broken.size === 0 && item.isPatched("new") ? `send ${name}` : `pay ${name}`,
+          );
+        if (form === "loop") return each((name) => pay(ctx, name));
+        return ctx.map("person", PEOPLE, (item, name) =>
+          settled([pay(item, name), item.sleep("1m")]),
+        );
+      });
+      expect(await story.repair()).toMatch(/^ForkMismatchError.*marker/);
+      expect(story.text).toBe("pay bob, pay cyd");
+    });
+  }
+
+  test("fork: does not give the key of a step that timed out to another item", async () => {
+    const story = new Story("check ada");
+    const pay = (name: string) => async (step: StepContext) => {
+      story.act(`pay ${name}`)(step);
+      if (story.broken.size > 0) await story.runtime.sleep("1h");
+    };
+    await using _ = await story.fail(mode, (ctx) =>
+      each(
+        async (name) => {
+          await story.step(ctx, `check ${name}`);
+          await ctx.step("pay", pay(name), { ...ONCE, timeout: "1m" });
+        },
+        ["ada", "bob"],
+      ),
+    );
+    expect(await story.repair({ afterFailure: "repeat" })).toMatch(/^ForkMismatchError/);
+    expect(story.text).toBe("check bob, pay bob, check ada");
+  });
+
+  for (const afterFailure of ["keep", "repeat"] as const) {
+    test(`fork: leaves a failure that another item has made up for: ${afterFailure}`, async () => {
+      const story = new Story("ship ada", "card bob");
+      await using _ = await story.fail(mode, async (ctx) => {
+        const errors: unknown[] = [];
+        const buy = async (item: WorkflowContext, name: string): Promise<void> => {
+          await story.step(item, `card ${name}`).catch(() => story.step(item, `sepa ${name}`));
+          await story.step(item, `ship ${name}`).catch((error: unknown) => errors.push(error));
+        };
+        await ctx.map("order", ["ada", "bob"], buy, { concurrency: 1 });
+        if (errors.length > 0) throw errors[0];
+      });
+      expect(await story.repair({ afterFailure })).toBe("completed");
+      expect(story.text).toBe("card ada, sepa bob, ship bob, ship ada");
+    });
+  }
+
+  test("fork: repairs several items that call one name more than once in their scopes", async () => {
+    const story = new Story("line 1 ada", "line 1 bob");
+    await using _ = await story.fail(mode, (ctx) =>
+      each((name) =>
+        ctx.scope("person", async (scope) => {
+          for (const line of [0, 1, 2]) await story.step(scope, `line ${line} ${name}`);
+        }),
+      ),
+    );
+    expect(await story.repair()).toBe("completed");
+    expect(new Set(story.text.split(", ")).size).toBe(9);
+  });
+
+  test("fork: starts every child again whose error is in the failure", async () => {
+    const story = new Story("pay ada", "pay bob");
+    const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx, name: string) => {
+      await ctx.sleep(name === "ada" ? "1h" : "1m");
+      await story.step(ctx, `pay ${name}`);
+    });
+    const all = async (ctx: WorkflowContext): Promise<void> => {
+      const ends = await Promise.allSettled(PEOPLE.map((name) => ctx.runChild(pay, name)));
+      const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+      if (errors.length > 0) throw new AggregateError(errors);
+    };
+    await using _ = await story.fail(mode, all, pay);
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("pay cyd, pay bob, pay ada");
+  });
+
+  for (const end of ["dismissed", "cut off"]) {
+    test(`fork: knows a refund that has failed and was ${end}`, async () => {
+      const story = new Story("ship", "refund");
+      const retry = { maximumAttempts: end === "dismissed" ? 1 : 1000 };
+      const compensate = (_result: unknown, step: StepContext): void =>
+        void story.act("refund")(step);
+      const workflow = defineWorkflow({ name: "w", version: 1, runTimeout: "1h" }, async (ctx) =>
+        ctx.saga("order", async (saga) => {
+          await saga.step("charge", story.act("charge"), { retry, compensate });
+          await story.step(saga, "ship");
+        }),
+      );
+      await using runtime = await story.fail(mode, workflow);
+      const owed = async (): Promise<unknown> =>
+        (await runtime.getRun("w").describe()).owedCompensations;
+      expect(await owed()).toEqual(["order#0/undo#0/step:charge#0"]);
+      if (end === "dismissed") {
+        await runtime.getRun("w").dismiss();
+        expect(await errorOf(story.repair())).toMatchObject({ code: "ERR_FORK_REFUSED" });
+      } else await story.repair();
+      expect(story.text).toBe(end === "dismissed" ? "charge" : "charge, refund");
+      expect([await owed(), (await runtime.countNeedsLook()).compensation]).toEqual([[], 0]);
+    });
+  }
 
   const RIGHT: Record<string, (story: Story, ctx: WorkflowContext) => Promise<unknown>> = {
     "a loop of one step": (story, ctx) => each((name) => story.step(ctx, `pay ${name}`)),
@@ -324,7 +449,7 @@ describeModes(MODES, (mode, test) => {
   }
 
   for (const between of [[], ["log"]]) {
-    test(`fork: a call after repeated error handling of its name is not made twice: [${between}]`, async () => {
+    test(`fork: a call after repeated error handling of its name is not made twice: [${between.join()}]`, async () => {
       const story = new Story("check");
       await using _ = await story.fail(mode, async (ctx) => {
         const checked = story.step(ctx, "check");

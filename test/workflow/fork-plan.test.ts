@@ -159,13 +159,13 @@ const CASES: readonly Case[] = [
   {
     name: "describes a loop for the checks",
     history: LOOP,
-    plan: { calls: LOOP_CALLS, pastEnds: ["step:check#2"] },
+    plan: { calls: LOOP_CALLS, pastEnds: ["step:check#2", "step:pay#1"] },
   },
   {
-    name: "lets a loop go on once the caller has chosen",
+    name: "checks where a loop ends, whatever the caller has chosen",
     history: LOOP,
     choices: { afterFailure: "keep" },
-    plan: { calls: LOOP_CALLS, pastEnds: [] },
+    plan: { calls: LOOP_CALLS, pastEnds: ["step:check#2", "step:pay#1"] },
   },
   {
     name: "goes back to the step that a compensation names",

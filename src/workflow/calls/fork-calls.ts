@@ -50,10 +50,12 @@ import {
   terminationAt,
 } from "./fork-events.ts";
 import { withGuessedFacts } from "./fork-guesses.ts";
+import { wasStopped } from "./fork-path.ts";
 import { type ForkPlan, owedCompensations, planFork, repeatedKeys } from "./fork-plan.ts";
 import {
   ancestorsOf,
   asReplaced,
+  checkOtherForks,
   checkSuccessor,
   isRepaired,
   relativesOf,
@@ -279,7 +281,7 @@ async function prepareFork(
   // The retry of a compensation keeps what came after it, as a fork without `from` does.
   const isRetry = owedCompensations(events).some(({ key }) => key === asked.from);
   const request = isRetry ? { ...asked, from: null } : asked;
-  if (isRetry && isSuccessor) await checkSuccessor(run, request, options);
+  if (isRetry && isSuccessor) await checkOtherForks(run, options);
   const isDefault = request.from === null;
   const copiedThrough = start.forkedFrom?.copiedThrough ?? 0;
   const hasSameInput = request.input === null || Buffer.compare(request.input, start.input) === 0;
@@ -288,7 +290,18 @@ async function prepareFork(
   );
   const answeredBefore = answeredUpdates(run, { start, events }, options);
   const checks = start.forkedFrom?.inherited?.checks;
-  const source = { ...run, status, events, checks, copiedThrough, repaired, answeredBefore };
+  // Older runs owe nothing, so their dismissal says nothing of their compensations.
+  const dismissedAt = rulesOf(start.rules).recordsCalls ? run.dismissedAt : undefined;
+  const source = {
+    ...run,
+    status,
+    dismissedAt,
+    events,
+    checks,
+    copiedThrough,
+    repaired,
+    answeredBefore,
+  };
   const plan = planFork(source, { ...asked, hasSameInput });
   const runId = options.ids.id16();
   const command = commandOf({ run, start, events, plan, request, runId, hasSameInput }, options);
@@ -442,6 +455,8 @@ function inheritance(planned: PlannedFork): ForkInheritance {
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const carried = new Set(taken.map(({ key }) => key));
   const undoing = new Set(taken.filter(isCompensation).map(sagaOf));
+  // The markers that a blocked fork has answered are still new to the results that it keeps.
+  const marked = wasStopped({ events, checks: before?.checks }) ? later : events;
   const links = {
     linkedRuns: isLinked ? [...(before?.linkedRuns ?? []), run.runNumber] : [],
     linkedIds: isLinked ? [...(before?.linkedIds ?? []), run.runId] : [],
@@ -458,7 +473,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     ),
     patched: [
       ...(before?.patched ?? []),
-      ...later.filter(({ outcome }) => outcome === "patched").map(({ key }) => key),
+      ...marked.filter(({ outcome }) => outcome === "patched").map(({ key }) => key),
     ],
   };
   if (!isDefault) return { ...links, keyOwners: [], interrupted: [], startedBefore: 0 };

@@ -141,6 +141,13 @@ interface CallFates {
   readonly unknown: readonly string[];
   readonly afterFailure: readonly string[];
   readonly isChosen: boolean;
+  /** Key of the operation that failed the run; empty for none. */
+  readonly failedKey: string;
+}
+
+/** True for a fork with checks that was terminated, as one that is blocked is by the next. */
+export function wasStopped({ events, checks }: OldRun): boolean {
+  return checks !== undefined && events.at(-1)?.type === "Terminate";
 }
 
 /** Returns the old calls whose effects stand or that failed, with those that they follow. Undefined if no effect stands. */
@@ -175,6 +182,13 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
       .filter(isOwn)
       .map(({ key }) => key),
   );
+  // The checks need to know whether a name occurs more than once.
+  const shapes = new Map<string, number>();
+  for (const { key } of links.values()) {
+    const count = shapes.get(shapeOf(key)) ?? 0;
+    shapes.set(shapeOf(key), count + 1);
+    if (count < 2 && !fates.has(key) && !isCopied.has(key)) fates.set(key, "other");
+  }
   const calls = new Map<string, OldCall>();
   for (const first of fates.keys()) {
     const chain = new Set<string>();
@@ -191,33 +205,44 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
       calls.set(one, follows);
     }
   }
-  const pastEnds = isChosen ? [] : pastEndsOf([...calls.values()], run.events);
+  // A person who has seen the fork blocked, and chooses again, lets the loops go on.
+  const pastEnds = isChosen && wasStopped(run) ? [] : pastEndsOf(run, links, plan);
   const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
   const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
   return { calls: [...calls.values()], pastEnds, isChosen, passedThrough };
 }
 
 /**
- * Finds the loops whose later rounds are kept, and returns the key or scope of the round after the last. A fork that gets there makes more
- * calls than the old run did. That may be new items, or a second call of that name in each round, which has shifted the results.
+ * Finds the loops and maps that ran to their end after the failure, and returns the key or scope of the round after the last. A fork that
+ * gets there makes more calls than the old run did. That may be new items at the end, or an item or a call that has shifted the others.
  */
-function pastEndsOf(calls: readonly OldCall[], events: readonly EventSummary[]): string[] {
-  const isFailed = ({ fate }: OldCall): boolean => fate === "failed" || fate === "unknown";
-  const failed = new Map(calls.filter(isFailed).map(({ key }) => [shapeOf(key), key.split("/")]));
-  const ends = new Map<string, number>();
-  for (const { key, fate } of calls) {
-    const other = fate === "afterFailure" ? failed.get(shapeOf(key)) : undefined;
-    if (other === undefined) continue;
+function pastEndsOf(run: OldRun, links: ReadonlyMap<string, Link>, plan: CallFates): string[] {
+  const failed = plan.failedKey.split("/");
+  const counterOf = (key: string): string => {
     const parts = key.split("/");
-    const round = parts.slice(0, parts.findIndex((part, at) => part !== other[at]) + 1).join("/");
-    ends.set(round.slice(0, round.lastIndexOf("#") + 1), 0);
+    const round = parts.slice(0, parts.findIndex((part, at) => part !== failed[at]) + 1).join("/");
+    return round.slice(0, round.lastIndexOf("#") + 1);
+  };
+  // A loop beside the branch that ended the run may have been cut off.
+  const over = new Set(run.checks?.pastEnds.map((end) => end.slice(0, end.lastIndexOf("#") + 1)));
+  const path = new Set<Link | undefined>([
+    links.get(run.events.findLast(({ key }) => links.has(key))?.key ?? ""),
+  ]);
+  for (const link of path) {
+    if (link !== undefined) over.add(counterOf(link.key));
+    path.add(links.get(link?.follows ?? ""));
   }
-  for (const { key } of ends.size === 0 ? [] : events) {
-    for (const { 1: count, index } of key.matchAll(/#(\d+)/g)) {
-      const counter = key.slice(0, index + 1);
-      const end = ends.get(counter);
-      if (end !== undefined) ends.set(counter, Math.max(end, Number(count) + 1));
+  const counters = new Set(plan.afterFailure.map(counterOf).filter((counter) => over.has(counter)));
+  const lasts = new Map<string, { count: number; hasFailed: boolean }>();
+  for (const event of counters.size === 0 ? [] : run.events) {
+    for (const { 1: digits, index } of event.key.matchAll(/#(\d+)/g)) {
+      const [counter, count] = [event.key.slice(0, index + 1), Number(digits)];
+      if (counters.has(counter) && count >= (lasts.get(counter)?.count ?? 0))
+        lasts.set(counter, { count, hasFailed: hasFailed(event) });
     }
   }
-  return Array.from(ends, ([counter, end]) => `${counter}${end}`);
+  // So may one whose last round failed.
+  return [...lasts].flatMap(([counter, last]) =>
+    last.hasFailed ? [] : `${counter}${last.count + 1}`,
+  );
 }

@@ -13,7 +13,7 @@ import { ForkRefusedError, InvalidArgumentError } from "../../errors/index.ts";
 import { FORK_EVENTS_MAX } from "../../model/base/limits.ts";
 import type { RunStatusName } from "../../model/base/names.ts";
 import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
-import type { ForkChecks } from "../../model/commands/fork-checks.ts";
+import { type ForkChecks, shapeOf } from "../../model/commands/fork-checks.ts";
 import {
   type EventSummary,
   firstOfParallel,
@@ -42,6 +42,8 @@ export interface ForkSource {
   readonly answeredBefore: ReadonlySet<string>;
   /** Keys of the steps whose attempts were in flight at its end. */
   readonly startedSteps?: readonly string[] | undefined;
+  /** Set if an operator has settled the compensations that it owed. */
+  readonly dismissedAt?: number | undefined;
   /** Its own checks, if it is a fork. */
   readonly checks?: ForkChecks | undefined;
 }
@@ -113,9 +115,12 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const { failed, unknown } =
     from === null ? unfinishedSteps(source, resumed) : { failed: [], unknown: [] };
   const renewed = [...(resumed.renewed ?? []), ...failed];
-  const retracesUntil = kept.findLast((one) => one.seq < failedAt && isEffect(one))?.key;
+  const retracesUntil = kept.findLast(
+    (one) => one.seq < (resumed.failedAt ?? Infinity) && isEffect(one),
+  )?.key;
   const isChosen = choices.afterFailure !== undefined || from !== null;
-  const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen });
+  const failedKey = events[failedAt]?.key ?? "";
+  const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen, failedKey });
   return { place, kept, openChildren, renewed, undone, retracesUntil, afterFailure, checks };
 }
 
@@ -250,13 +255,24 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   const cause = failurePosition(source);
   const failedAt = cause ?? defaultPosition(source);
   const sagas = undoneSagas(events);
-  const failing = sagas.filter(({ compensations }) =>
-    compensations.some(({ seq }) => seq >= failedAt),
+  const handled = cause === null ? new Set<number>() : handledElsewhere(events, cause);
+  const failing = sagas.filter(
+    ({ compensations }) =>
+      compensations.some(({ seq }) => seq >= failedAt) &&
+      !compensations.some(({ seq }) => handled.has(seq)),
   );
   const paths = new Set(failing.map(({ path }) => path));
   const stuck = owed.find((event) => paths.has(sagaOf(event)));
+  if (stuck !== undefined && source.dismissedAt !== undefined) {
+    const unclear = `${stuck.key} was dismissed, and may or may not have been done by hand`;
+    throw new ForkRefusedError({ workflowId: source.workflowId, index: stuck.seq, unclear });
+  }
   if (stuck !== undefined) return finishCleanUp(source, stuck);
-  const { again, renewed, afterFailure } = callsAfter(source, choices, failedAt, cause === null);
+  const { again, renewed, afterFailure } = callsAfter(source, choices, {
+    failedAt,
+    hasThrown: cause === null,
+    handled,
+  });
   let place = failedAt;
   const counted = new Set<UndoneSaga>();
   for (let added = failing; ; ) {
@@ -283,6 +299,43 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   return { place, failedAt, keeps, renewed, afterFailure: undecided };
 }
 
+/**
+ * Returns the seqs of the later failures, and their compensations, that another scope than that of the cause has made up for: it went on
+ * with a step, such as another way to pay, which did not follow the cause too. To run them again would do that work twice.
+ */
+function handledElsewhere(events: readonly EventSummary[], cause: number): Set<number> {
+  const causes = new Set([events[cause]?.key, ...(events.at(-1)?.failedBy ?? [])]);
+  const aroundCauses = new Set([...causes].flatMap((key) => pathsAround(key ?? "")));
+  const reactions = events.slice(cause).flatMap((effect) => {
+    if (!isEffect(effect) || isCompensation(effect)) return [];
+    const passed: EventSummary[] = [];
+    let before = events[effect.follows ?? 0];
+    for (
+      ;
+      before && (isCompensation(before) || hasFailed(before));
+      before = events[before.follows ?? 0]
+    ) {
+      passed.push(before);
+      if (!isCompensation(before)) return [{ effect, failure: before, passed }];
+    }
+    return [];
+  });
+  const usual = new Set(
+    reactions
+      .filter(({ failure }) => causes.has(failure.key))
+      .map(({ effect }) => shapeOf(effect.key)),
+  );
+  const handled = reactions.filter(({ effect, failure }) => {
+    const scope = pathsAround(effect.key).find((path) => failure.key.startsWith(path)) ?? "";
+    return (
+      failure.failure?.code === "ERR_STEP_FAILED" &&
+      !aroundCauses.has(scope) &&
+      !usual.has(shapeOf(effect.key))
+    );
+  });
+  return new Set(handled.flatMap(({ passed }) => passed.map(({ seq }) => seq)));
+}
+
 /** The run's clean-up is not over. The fork goes the same way, and retries the compensations that it owes from this one on. */
 function finishCleanUp({ events }: ForkSource, { seq: place }: EventSummary): Resumption {
   const isOwed = (event: EventSummary): boolean => event.failure !== null && isCompensation(event);
@@ -303,17 +356,21 @@ function finishCleanUp({ events }: ForkSource, { seq: place }: EventSummary): Re
 function callsAfter(
   source: ForkSource,
   choices: Choices,
-  failedAt: number,
-  hasThrown: boolean,
+  {
+    failedAt,
+    hasThrown,
+    handled,
+  }: { failedAt: number; hasThrown: boolean; handled: ReadonlySet<number> },
 ): { again: Set<string>; renewed: string[]; afterFailure: string[] } {
   const { events } = source;
   const again = new Set<string>();
+  const causes = new Set(events.at(-1)?.failedBy);
   for (const event of new Map(events.map((one) => [one.key, one])).values()) {
-    if (event.seq >= failedAt && hasFailed(event) && event.type !== "ChildEnded")
-      again.add(event.key);
+    const { seq, key, type } = event;
+    if (seq < failedAt || !hasFailed(event) || handled.has(seq)) continue;
+    const isCause = seq === failedAt || causes.has(key);
+    if (type !== "ChildEnded" || (isCause && !resumes(source, choices, key))) again.add(key);
   }
-  const cause = events[failedAt];
-  if (cause?.type === "ChildEnded" && !resumes(source, choices, cause.key)) again.add(cause.key);
   const unreached = unreachedAfterFailure(source, failedAt);
   const renewed: string[] = [];
   const afterFailure: string[] = [];
@@ -321,7 +378,9 @@ function callsAfter(
     const { seq, key, seenThrough } = event;
     if (!isEffect(event) || isCompensation(event) || event.isGate) continue;
     const isHandling = hasThrown && seq >= failedAt && event.afterFailure === "repeat";
-    const isAfter = event.isForeign ? unreached.has(key) : seenThrough >= failedAt;
+    const isAfter = event.isForeign
+      ? unreached.has(key)
+      : seenThrough >= failedAt && !handled.has(seenThrough);
     if (!isAfter && !isHandling) continue;
     if ((event.afterFailure ?? choices.afterFailure) === "repeat") {
       again.add(key);

@@ -104,7 +104,7 @@ async function takesOver(fork: RunView, key: string, reader: RunReader): Promise
 }
 
 /** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
-async function checkOtherForks(run: RunView, options: RelativesOptions): Promise<void> {
+export async function checkOtherForks(run: RunView, options: RelativesOptions): Promise<void> {
   const { applyLoop, reader } = options;
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>

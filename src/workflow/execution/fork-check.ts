@@ -133,9 +133,12 @@ export class ForkCheck {
     const doubted = this.#doubted.get(shapeOf(key)) ?? key;
     if (doubted !== key) return `the result of ${doubted} may be that of this call`;
     if (this.#checks.pastEnds.some((end) => key === end || key.startsWith(`${end}/`)))
-      return 'its loop goes on where the old one ended; if that is right, fork with afterFailure: "keep"';
+      return 'its loop or map has more rounds than it had. If the new ones are at its end, fork this run with afterFailure: "keep"';
     const branch = this.#branches.get(follows) ?? "";
     const call = this.#calls.get(key);
+    const replaced = call === undefined ? this.#replacedByMarker(key) : undefined;
+    if (replaced !== undefined)
+      return `a new marker leads to it, and it may do the work of ${replaced.key} again`;
     const isCopied = this.#executor.consumedThrough <= this.#copiedThrough;
     if (isCopied || !this.#isRecorded) return null;
     if (call !== undefined && (stands(call) || call.follows?.key === branch)) return null;
@@ -159,6 +162,22 @@ export class ForkCheck {
     return null;
   }
 
+  /** Under a marker that the old run did not have, returns a result ahead that a new call may replace: one of its scope, or a later round. */
+  #replacedByMarker(key: string): OldCall | undefined {
+    const { patches, fork } = this.#executor;
+    const isNew = (marker: string): boolean =>
+      fork?.inherited.patched.includes(marker) === false && !fork.staysUnpatched(marker);
+    if (!patches.taken.some(isNew)) return undefined;
+    for (const calls of this.#results.values()) {
+      for (const call of calls) {
+        const isAhead =
+          call.fate === "kept" ? scopeOfKey(call.key) === scopeOfKey(key) : this.#isRound(call);
+        if (isAhead && !this.#states.has(call)) return call;
+      }
+    }
+    return undefined;
+  }
+
   /** Returns the next call of the same counter whose result is kept. */
   #nextResult({ key }: OldCall): OldCall | undefined {
     for (const call of this.#results.get(counterOf(key)) ?? [])
@@ -168,7 +187,7 @@ export class ForkCheck {
 
   /** True for a later round of a step that failed, which has succeeded. */
   #isRound(call: OldCall): boolean {
-    return hasResult(call) && this.#failedShapes.has(shapeOf(call.key));
+    return (hasResult(call) || call.fate === "other") && this.#failedShapes.has(shapeOf(call.key));
   }
 
   #hasRoundBetween(first: OldCall, last: OldCall): boolean {

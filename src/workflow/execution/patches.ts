@@ -56,6 +56,11 @@ export class Patches {
     return this.#open.size > 0;
   }
 
+  /** Keys of the markers that are true. */
+  get taken(): string[] {
+    return [...this.#answers.keys()].filter((key) => this.#answers.get(key) !== false);
+  }
+
   /** `ctx.isPatched`. */
   isPatched(id: string): boolean {
     const key = operationKey("", { kind: "patch", name: id, count: null });

@@ -43,7 +43,7 @@ function apply(machine: Machine, state: MemoryState, commands: readonly Command[
   state.apply(machine.apply({ index: 1, bytes }).changes);
 }
 
-test.each([1, 2, 3])("restores the state in seven scans (SEED=%d)", async (seed) => {
+test.each([1, 2, 3])("restores the state in eight scans (SEED=%d)", async (seed) => {
   const random = new SeededRandom(seed);
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
@@ -68,7 +68,7 @@ test.each([1, 2, 3])("restores the state in seven scans (SEED=%d)", async (seed)
   expect(shownRuns(loaded)).toEqual(shownRuns(machine));
   expect(loaded.activeRunCount).toBeGreaterThan(30);
   expect(loaded.machineTime).toBe(1000);
-  expect(state.scans).toBe(7);
+  expect(state.scans).toBe(8);
 });
 
 test("a sleeping run costs three reads, however long its history", async () => {
