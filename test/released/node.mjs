@@ -130,6 +130,25 @@ const spread = defineWorkflow({ name: "spread", version: 1 }, async (ctx) => {
   return Promise.all(Array.from({ length: 60 }, () => ctx.step("compute", compute, options)));
 });
 
+/** An entity whose bookings wait behind `hold`, which is decided by a signal. */
+const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
+  const handle = async (scoped, id) => {
+    if (id === "hold" && !(await scoped.waitForSignal("decide"))) throw new Error("refused");
+    await scoped.step("book", effect(ctx, id));
+    return id;
+  };
+  ctx.onSignal("book", { exclusive: true, handle });
+  ctx.onUpdate("book", { exclusive: true, handle });
+  await ctx.waitForSignal("close");
+});
+
+/** Ends as soon as it has charged. */
+const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
+  const charged = ctx.step("charge", effect(ctx, "charge"));
+  ctx.onUpdate("book", { handle: async (_scoped, id) => charged.then(() => id) });
+  await charged;
+});
+
 /** Each signal adds 6 to the sum, in three parallel nodes. */
 const SUMS = {
   name: "sums",
@@ -218,25 +237,6 @@ async function entities() {
   });
   return [alert, guarded, guardian, wallet];
 }
-
-/** An entity whose bookings wait behind `hold`, which is decided by a signal. */
-const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
-  const handle = async (scoped, id) => {
-    if (id === "hold" && !(await scoped.waitForSignal("decide"))) throw new Error("refused");
-    await scoped.step("book", effect(ctx, id));
-    return id;
-  };
-  ctx.onSignal("book", { exclusive: true, handle });
-  ctx.onUpdate("book", { exclusive: true, handle });
-  await ctx.waitForSignal("close");
-});
-
-/** Ends as soon as it has charged. */
-const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
-  const charged = ctx.step("charge", effect(ctx, "charge"));
-  ctx.onUpdate("book", { handle: async (_scoped, id) => charged.then(() => id) });
-  await charged;
-});
 
 let hasEntities = false;
 
