@@ -96,7 +96,8 @@ async function replay(
   const definition = workflows.find(({ name }) => name === run.workflowName);
   if (definition === undefined || ledger.blockedForks.has(runName(run))) return;
   const problem = await replayHistory(definition, run.history).then(
-    ({ mismatches }) => mismatches[0] && JSON.stringify(mismatches[0]),
+    // A marker's report says only that calls may have changed places. The ledger knows whether they did.
+    ({ mismatches }) => JSON.stringify(mismatches.find(({ key }) => !key.startsWith("patch:"))),
     String,
   );
   if (problem !== undefined) ledger.violated("the history replays", `${runName(run)}: ${problem}`);
@@ -141,7 +142,8 @@ class Driver {
         const seen = "error" in event ? String(event.error) : JSON.stringify(event);
         // A crashed process may still reach for its disk.
         if (/after its process had crashed/.test(seen)) return;
-        if (name === "runBlocked" && "error" in event && isMismatch(event.error)) return;
+        if (name === "runBlocked" && "error" in event && isMismatch(event.error))
+          return void this.#ledger.blockedForks.add(runName(event));
         // The old code cannot follow a run into the new branch.
         if (name === "runBlocked" && world.isDeploying && this.#old.size > 0) return;
         this.#ledger.violated("the history replays", `${name}: ${seen}`);

@@ -33,6 +33,7 @@ export const EXEMPTIONS = [
   "a child started over",
   "the user chose to repeat",
   "no history tells two calls apart",
+  "a fork was blocked only after a wrong result",
   "an awaited marker let a sibling get ahead",
 ] as const;
 
@@ -49,9 +50,13 @@ type Check = (facts: Facts) => Iterable<string>;
 
 /** The checks that a result in the wrong place upsets. */
 const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
-  *"a result reaches the call that made it"({ ledger }) {
-    for (const { run, receiver, maker } of ledger.mixUps)
+  *"a result reaches the call that made it"(facts) {
+    for (const { run, receiver, maker } of facts.ledger.mixUps) {
+      // Some shifts show only a few calls later. No effect may stand twice even then.
+      const isBlocked = run !== null && facts.endsBlocked(run);
+      if (facts.excuses("a fork was blocked only after a wrong result", isBlocked)) continue;
       yield `${receiver} got that of ${maker} in ${run === null ? "a replay" : runName(run)}`;
+    }
   },
 
   *"an effect is undone unless its saga completed"(facts) {
@@ -526,6 +531,10 @@ class Facts {
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
         this.excuses("the user chose to repeat", this.#mayRepeat(first)))
     );
+  }
+
+  endsBlocked(run: RunRef): boolean {
+    return this.ledger.blockedForks.has(runName(run));
   }
 
   /** A fork does not have the result because of "repeat", so its saga does not have the compensation. */

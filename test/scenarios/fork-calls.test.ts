@@ -497,6 +497,20 @@ describeModes(MODES, (mode, test) => {
     expect(starts).toBe(before + 1);
   });
 
+  test("fork: keeps a step that was in flight when its run was cancelled, whatever its option", async () => {
+    const story = new Story("cancel");
+    const pay = async (step: StepContext): Promise<void> => {
+      story.act("pay")(step);
+      if (story.broken.size > 0) await story.runtime.getRun("w").cancel();
+    };
+    await using _ = await story.fail(mode, async (ctx) => {
+      await ctx.step("pay", pay, { cancellation: "wait", afterFailure: "repeat" });
+      await ctx.sleep("1h");
+    });
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("pay");
+  });
+
   test("fork: repeats what an earlier fork, which failed again, had kept", async () => {
     const story = new Story("charge");
     await using _ = await story.fail(mode, order(story));

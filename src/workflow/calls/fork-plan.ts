@@ -270,7 +270,7 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   if (stuck !== undefined) return finishCleanUp(source, stuck);
   const { again, renewed, afterFailure } = callsAfter(source, choices, {
     failedAt,
-    hasThrown: cause === null,
+    hasThrown: cause === null && source.status === "failed",
     handled,
   });
   let place = failedAt;

@@ -117,7 +117,11 @@ export class ForkCheck {
     // Without recorded calls, what a call follows is guessed from times, which holds only for a run that does one thing at a time.
     if (waiting === null && !this.#isRecorded && this.#executor.operations.awaitable > 1)
       return null;
-    const round = skipped.find((one) => this.#isRound(one));
+    const isSibling = ({ key }: OldCall): boolean =>
+      last?.fate === "failed" && shapeOf(key) === shapeOf(last.key);
+    const round = skipped.find(
+      (one) => this.#isRound(one) || (one.fate === "failed" && isSibling(one)),
+    );
     const before = round?.key ?? waiting;
     if (before === null) for (const one of skipped) this.#states.set(one, "skipped");
     else if (!stands(call)) this.#states.set(call, "moved");
