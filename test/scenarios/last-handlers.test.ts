@@ -55,7 +55,8 @@ function slowStep(ctx: Context): Promise<void> {
   const fn = ({ attempt }: { attempt: number }): void => {
     if (attempt === 1) throw new Error("busy");
   };
-  return ctx.step("slow", fn, { retry: { initialInterval: "3m", maximumInterval: "3m" } });
+  const retry = { initialInterval: "3m", maximumInterval: "3m", jitter: "none" } as const;
+  return ctx.step("slow", fn, { retry });
 }
 
 function warnings(lines: readonly LogLine[]): string[] {
