@@ -197,6 +197,7 @@ export interface WorkflowClient extends ScheduleCalls {
    * @throws {PromiseSettledError} if the promise is already settled or has timed out.
    * @throws {RunEndedError} if the run has ended.
    * @throws {PromiseNotFoundError} if no retained run created this promise.
+   * @throws {PromiseNotReadyError} if the promise has a schema that its run cannot apply yet. Try again later.
    * @throws {InvalidArgumentError} if `promiseId` is malformed or truncated.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for a value that cannot be stored.
    *

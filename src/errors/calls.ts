@@ -499,6 +499,17 @@ export class PromiseNotFoundError extends RaftworkError {
   }
 }
 
+/** The run that will get a promise's value cannot apply its schema yet. The promise stays open. */
+export class PromiseNotReadyError extends RaftworkError {
+  readonly code = "ERR_PROMISE_NOT_READY";
+  readonly retryable = true;
+
+  constructor({ workflowId, cause }: { workflowId: string; cause?: unknown }) {
+    const reason = cause === undefined ? ": its fork has not made the promise" : textOf(cause);
+    super(`Workflow ${JSON.stringify(workflowId)} cannot check the value yet${reason}`, { cause });
+  }
+}
+
 /** There is no schedule with this id, or it has been deleted. */
 export class ScheduleNotFoundError extends RaftworkError {
   readonly code = "ERR_SCHEDULE_NOT_FOUND";

@@ -506,7 +506,7 @@ describeModes(MODES, (mode, test) => {
     const fork = await runtime.getRun("w").fork();
     await runtime.getRun("w", { runNumber: 1 }).delete();
     const [link = ""] = links;
-    expect((await errorOf(runtime.resolvePromise(link, 5))).code).toBe("ERR_PROMISE_NOT_FOUND");
+    expect((await errorOf(runtime.resolvePromise(link, 5))).code).toBe("ERR_PROMISE_NOT_READY");
     await runtime.sleep("2h");
     await runtime.resolvePromise(link, "yes");
     expect(await fork.waitForCompletion()).toBe("yes");

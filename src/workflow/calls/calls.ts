@@ -717,11 +717,18 @@ async function settlePromise(
   // This node may not know the run yet.
   if (!isPromiseRetained(promise, applyLoop.overlay)) await caughtUp();
   if (!isPromiseRetained(promise, applyLoop.overlay)) throw new PromiseNotFoundError();
-  const outcome = promise.hasSchema ? await check(promise, sent) : sent;
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
+  const requestId = bounds.requestId ?? ids.id16();
+  const request = { type: "PromiseSettled", ...target, requestId } as const;
+  // A repeat gets its first answer, whatever has become of the run.
+  const unlessRepeated = (error: unknown): Outcome => {
+    if (applyLoop.machine.requestResult(request) === undefined) throw error;
+    return sent;
+  };
+  const outcome = promise.hasSchema ? await check(promise, sent).catch(unlessRepeated) : sent;
   await callRun(
-    { type: "PromiseSettled", ...target, requestId: bounds.requestId ?? ids.id16(), key, outcome },
+    { ...request, key, outcome },
     { name: `settlement of ${key}`, target, needsRunning: true, promiseKey: key },
     { ...bounds, timeoutMs: bounds.timeoutMs - (scheduler.now() - from) },
   );

@@ -9,7 +9,9 @@ import type { QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
 import { type StandardSchemaV1, withValidated } from "../../api/standard-schema.ts";
 import {
   PromiseNotFoundError,
+  PromiseNotReadyError,
   QueryFailedError,
+  RunEndedError,
   UpdateRefusedError,
   WorkflowNotFoundError,
   WorkflowNotRegisteredError,
@@ -123,9 +125,11 @@ export class QueryCalls {
   }
 
   /**
-   * Applies the schema of a promise to the value that is to settle it. Only the run's function has
-   * the schema, so this is a query.
+   * Applies the schema of a promise to the value that is to settle it. Only the function of the run
+   * that will get the value has the schema, so this is a query.
    * @throws {ValidationError}
+   * @throws {PromiseNotReadyError}
+   * @throws {PromiseNotFoundError} or {RunEndedError} if no run would get the value.
    */
   async checkSettlement(
     promise: RunName & { readonly key: string },
@@ -133,16 +137,18 @@ export class QueryCalls {
     timeoutMs: number = SETTLEMENT_MS,
   ): Promise<Outcome> {
     if (outcome.type !== "value") return outcome;
-    const { applyLoop } = this.#options;
-    await applyLoop.caughtUp();
+    await this.#options.applyLoop.caughtUp();
     const { workflowId, runNumber, key } = promise;
-    // The link of a deleted run is checked by its fork.
-    const maker = applyLoop.machine.findRun(workflowId, runNumber);
-    const sent = [key, outcome.payload, maker === undefined];
+    const run = this.#consumerOf(promise);
+    const sent = [key, outcome.payload, run.runNumber !== runNumber];
     const input = encodePayload(sent, { field: "value", limitBytes: Infinity });
-    const run = maker ?? foundRun(applyLoop.machine, { workflowId, runNumber: null });
-    const payload = await this.queryRun(run, { type: "query", name: SETTLEMENT, input }, timeoutMs);
-    if (payload.length === 0) throw new PromiseNotFoundError();
+    const question = { type: "query", name: SETTLEMENT, input } as const;
+    const payload = await this.queryRun(run, question, timeoutMs).catch((cause: unknown) => {
+      const mayPass =
+        cause instanceof QueryFailedError || cause instanceof WorkflowNotRegisteredError;
+      throw mayPass ? new PromiseNotReadyError({ workflowId, cause }) : cause;
+    });
+    if (payload.length === 0) throw new PromiseNotReadyError({ workflowId });
     return { type: "value", payload };
   }
 
@@ -161,6 +167,21 @@ export class QueryCalls {
       SETTLEMENT_MS,
     );
     return decodePayload(answer, UNHANDLED) as SeqRange[];
+  }
+
+  /** Returns the open run to which apply would give a settlement: the run that made the promise, or a fork that takes its links. */
+  #consumerOf({ workflowId, runNumber, key }: RunName & { readonly key: string }): RunView {
+    const { applyLoop, reader } = this.#options;
+    const maker = applyLoop.machine.findRun(workflowId, runNumber);
+    if (maker?.status === "running") return maker;
+    const newest = applyLoop.machine.findRun(workflowId);
+    if (newest?.status === "running") {
+      const start = reader.eventAt(newest, 0)?.command;
+      const links = start?.type === "RunStart" ? start.forkedFrom?.inherited : undefined;
+      if (links?.linkedRuns.includes(runNumber) && !links.spentLinks.includes(key)) return newest;
+    }
+    if (maker === undefined) throw new PromiseNotFoundError();
+    throw new RunEndedError({ workflowId, call: `settlement of ${key}`, status: maker.status });
   }
 
   /** Returns the schemas of an active run's promises by key; none if this node cannot execute it. */
