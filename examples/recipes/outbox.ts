@@ -5,6 +5,7 @@
  *
  *   DATABASE_URL=postgres://localhost/scratch npx tsx examples/recipes/outbox.ts ada bob eve
  */
+import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { Pool, type PoolClient } from "pg";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
@@ -39,7 +40,9 @@ async function inTransaction(work: (tx: PoolClient) => Promise<void>): Promise<v
 }
 
 async function placeOrder(tx: PoolClient, to: string): Promise<void> {
-  await tx.query("insert into outbox values ($1, 'ship', $2)", [`ship-${to}`, { to }]);
+  // The workflow id names the order: a start with the id of an earlier order would ship nothing.
+  const orderId = randomUUID();
+  await tx.query("insert into outbox values ($1, 'ship', $2)", [`ship-${orderId}`, { to }]);
   await tx.query("update stock set count = count - 1 where item = 'teapot'");
 }
 

@@ -59,15 +59,15 @@ test("outbox: a kill before the relay commits starts no second run, a rollback n
   await holder.end();
   expect(await rows()).toHaveLength(2);
 
-  const second = start("outbox", ["ada", "bob", "eve"], env);
+  const second = start("outbox", ["ada", "ada", "eve"], env);
   await second.prints(/no order for eve: .*check constraint/);
   await second.prints(/unknown is postponed/);
   await expect.poll(rows, EVENTUALLY).toEqual([{ workflow_id: "unknown" }]);
-  await second.prints(/shipped to ada/);
-  await second.prints(/shipped to bob/);
+  await second.prints(/shipped to ada.*shipped to ada/s);
   await second.kill("SIGTERM");
   const runs = await runsIn("data/outbox");
-  expect(runs.toSorted()).toEqual(["ship-ada#1", "ship-bob#1", "ship-zoe#1"]);
+  const order = expect.stringMatching(/^ship-[\da-f-]{36}#1$/);
+  expect(runs.toSorted()).toEqual([order, order, "ship-zoe#1"]);
 });
 
 /** Lists the runs in the data directory of a recipe that has ended. */
