@@ -21,6 +21,7 @@ export type {
   ClusterInfo,
   ClusterMember,
   ClusterStats,
+  DueHandler,
   EncryptionInfo,
   HoldInfo,
   LeaveOptions,

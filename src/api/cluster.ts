@@ -58,6 +58,14 @@ export interface HoldInfo {
   readonly backupTime: number;
 }
 
+/** An ended run whose `onFailure` workflow starts when the hold ends. */
+export interface DueHandler {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Name of the workflow that will start. */
+  readonly onFailure: string;
+}
+
 /** The encryption keys of one node, by name. */
 export interface EncryptionInfo {
   /** The key that encrypts new data. */
@@ -169,6 +177,7 @@ export interface ClusterAdmin {
   /**
    * Ends the hold of a cluster that was restored from a backup, or copied from another environment: steps start and timers fire. Stop the
    * old cluster first. Steps that it ran after the backup run again, even those with `atMostOnce`. Has no effect on a cluster that is not held.
+   * Resolves with the number of {@link dueHandlers}, which start now.
    * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
    * @throws {OutcomeUnknownError} if the release was not confirmed in that time. It is safe to repeat.
    *
@@ -177,8 +186,35 @@ export interface ClusterAdmin {
    * await runtime.cluster.release();
    * ```
    */
-  release(options?: Pick<CallOptions, "callTimeout">): Promise<void>;
+  release(options?: Pick<CallOptions, "callTimeout">): Promise<{ readonly dueHandlers: number }>;
+  /**
+   * Lists the runs whose `onFailure` workflow starts when the hold ends, such as those that were terminated in it. Empty unless the cluster
+   * is held.
+   * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
+   *
+   * @example
+   * ```ts
+   * console.table(await runtime.cluster.dueHandlers());
+   * ```
+   */
+  dueHandlers(options?: Pick<CallOptions, "callTimeout">): Promise<DueHandler[]>;
+  /**
+   * Drops the {@link dueHandlers} of one workflow id, or all, so that they never start. Resolves with their number. It is safe to repeat.
+   * @throws {InvalidArgumentError} unless exactly one of `workflowId` and `all: true` is given.
+   * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
+   *
+   * @example
+   * ```ts
+   * await runtime.cluster.dropHandlers({ all: true });
+   * ```
+   */
+  dropHandlers(
+    options: { workflowId?: string | undefined; all?: boolean | undefined } & Pick<
+      CallOptions,
+      "callTimeout"
+    >,
+  ): Promise<number>;
 }
 
 /** The part of ClusterAdmin that a node's Raft host implements. */
-export type HostAdmin = Omit<ClusterAdmin, "stats" | "release">;
+export type HostAdmin = Omit<ClusterAdmin, "stats" | "release" | "dueHandlers" | "dropHandlers">;

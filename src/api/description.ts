@@ -126,6 +126,8 @@ export interface RunDescription extends RunSummary {
   readonly forkedTo: ForkedRun | null;
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
+  /** Present while the run is open in a held cluster, where it starts no step. */
+  readonly isHeld?: true | undefined;
   /** In a fork: keys of the steps from after the failure whose results it keeps, although neither they nor the fork had an `afterFailure`. */
   readonly keptAfterFailure: readonly string[];
   /** The messages that it had accepted but not handled when it failed or timed out. Empty once it is forked or dismissed. */

@@ -1,4 +1,5 @@
-/** `raftwork cluster info`, `remove`, `transfer`, `leave` and `release`, and `raftwork workflows`. */
+/** `raftwork cluster info`, `remove`, `transfer`, `leave`, `handlers` and `release`, and `raftwork workflows`. */
+import type { DueHandler } from "../api/cluster.ts";
 import type {
   ClusterAnswer,
   LeftAnswer,
@@ -170,12 +171,35 @@ export async function release(flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const { held } = await client.request<ClusterAnswer>("/cluster");
   if (held !== undefined && flags.yes !== true) {
-    process.stderr.write(`${releaseWarning(new Date(held.backupTime).toISOString())}\n`);
+    process.stderr.write(
+      `${releaseWarning(new Date(held.backupTime).toISOString(), held.dueHandlers)}\n`,
+    );
   }
   // Sent in any case: a node that has just joined may not know of the hold yet.
   await client.request("/cluster/release", { body: {} });
   const wasHeld = held !== undefined;
-  write(flags, { released: wasHeld }, wasHeld ? "cluster released" : "the cluster is not held");
+  const dueHandlers = held?.dueHandlers ?? 0;
+  const text = `cluster released${dueHandlers === 0 ? "" : `; onFailure workflows that start: ${dueHandlers}`}`;
+  write(flags, { released: wasHeld, dueHandlers }, wasHeld ? text : "the cluster is not held");
+}
+
+/** Lists or drops the `onFailure` workflows that a release would start. @throws {CommandError} */
+export async function handlers(
+  flags: MemberFlags & { drop?: string; dropAll?: boolean },
+): Promise<void> {
+  const client = await ApiClient.open(flags);
+  if (flags.drop !== undefined || flags.dropAll === true) {
+    const body = { workflowId: flags.drop, all: flags.dropAll };
+    const answer = await client.request<{ dropped: number }>("/cluster/handlers/drop", {
+      body,
+      timeoutMs: null,
+    });
+    return write(flags, answer, `${answer.dropped} dropped`);
+  }
+  const answer = await client.request<{ handlers: DueHandler[] }>("/cluster/handlers");
+  const line = (due: DueHandler): string =>
+    oneLine(`${due.workflowId}  run ${due.runNumber}  ${due.onFailure}`);
+  writeLines(flags.json ? jsonLines(answer.handlers) : answer.handlers.map(line));
 }
 
 function write({ json }: OutputFlags, answer: object, text: string): void {

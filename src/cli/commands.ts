@@ -136,6 +136,17 @@ function addMembers(cluster: Command): void {
     });
   withServerFlags(
     cluster
+      .command("handlers")
+      .description("list the onFailure workflows that a release would start"),
+  )
+    .option("--drop <id>", "drop those of this workflow id")
+    .option("--drop-all", "drop all of them")
+    .action(async (flags: MemberFlags) => {
+      const { handlers } = await import("./cluster.ts");
+      await handlers(flags);
+    });
+  withServerFlags(
+    cluster
       .command("release")
       .description("let a restored cluster run; steps since the backup may run again"),
   )

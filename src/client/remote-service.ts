@@ -277,6 +277,7 @@ export class RemoteService implements api.WorkflowService {
       pendingOperations,
       forkedFrom,
       forkedTo,
+      ...(run.isHeld && { isHeld: true }),
       summary: summaryOf(run, run.leaderNodeId),
       variables: new Map(
         Object.entries(run.variables).map(([name, one]) => [name, payloadOf(one)]),

@@ -720,8 +720,10 @@ export interface ClusterAnswer {
         readonly hasPlaintext: boolean;
       }
     | undefined;
-  /** Present while a restored cluster is held. `backupTime` is in ms since 1970. */
-  readonly held?: { readonly backupTime: number } | undefined;
+  /** Present while a restored cluster is held. `backupTime` is in ms since 1970; the release starts `dueHandlers` `onFailure` workflows. */
+  readonly held?:
+    | { readonly backupTime: number; readonly dueHandlers?: number | undefined }
+    | undefined;
   /** Present if the log is in a database. `isReachable` is false while the node that responds cannot write to it. */
   readonly database?: { readonly isReachable: boolean } | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */

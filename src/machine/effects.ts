@@ -197,6 +197,8 @@ export interface QueueChangedEffect {
 /** The hold of a restored cluster has ended. */
 export interface ReleasedEffect {
   readonly type: "released";
+  /** The hold's `backupTime`. */
+  readonly heldSince: number;
 }
 
 /** A notification for the engine. */

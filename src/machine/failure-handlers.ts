@@ -1,7 +1,7 @@
 /**
  * Starts the `onFailure` workflow of a run that has failed, timed out or been terminated.
  *
- * Invariant: it starts exactly once. The entry that ends the run writes the start to the outbox, and
+ * Invariant: it starts exactly once, unless an operator drops it in a hold. The entry that ends the run writes the start to the outbox, and
  * the entry that applies the start removes it. All members must build the same bytes, so the input
  * is plain JSON, and its texts never change.
  */
@@ -12,7 +12,8 @@ import { NAME_BYTES_MAX, utf8Size } from "../model/base/names.ts";
 import { rulesAt } from "../model/base/replay-rules.ts";
 import type { Command, Failure, RunStart } from "../model/commands/command.ts";
 import { decodeFailureHandler, encodeFailureHandler } from "../model/commands/failure-handler.ts";
-import { encodeOutbox, outboxKey } from "../model/commands/run-links.ts";
+import { decodeOutbox, encodeOutbox, outboxKey } from "../model/commands/run-links.ts";
+import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
@@ -39,8 +40,7 @@ export function enqueueFailureHandler(
   if (handler === undefined || handler === null) return;
   const { workflowId, runNumber, workflowName } = run;
   const input = { workflowId, runNumber, workflowName, status, error: describeEnd(command) };
-  // The two runs must not share idempotency keys, which follow from their ids.
-  const runId = Uint8Array.from(run.runId, (byte) => byte ^ 0xff);
+  const runId = pairedRunId(run.runId);
   const { queue, ...definition } = handler;
   const start: RunStart = {
     type: "RunStart",
@@ -58,8 +58,29 @@ export function enqueueFailureHandler(
     metadata: lastStart(run, changes).metadata,
     onFailure: encodeFailureHandler(null),
   };
-  changes.putReadable(outboxKey(run, `$${start.workflowId}`), encodeOutbox(start));
+  changes.putReadable(handlerKey(run), encodeOutbox(start));
   changes.effects.push({ type: "outboxGrew" });
+}
+
+/** Returns the run id of a run's handler, and the reverse. The two must not share idempotency keys, which follow from their ids. */
+export function pairedRunId(runId: Uint8Array): Uint8Array {
+  return Uint8Array.from(runId, (byte) => byte ^ 0xff);
+}
+
+type EndedRun = Pick<MachineRun, "workflowId" | "runNumber" | "runId">;
+
+function handlerKey(run: EndedRun): string {
+  return outboxKey(run, `$${handlerId(run)}`);
+}
+
+/** True if the start of a run's handler is in the outbox. */
+export function isHandlerDue(run: EndedRun, state: RowSource): boolean {
+  return readValue(state, handlerKey(run), decodeOutbox) !== undefined;
+}
+
+/** Removes the start of a run's handler from the outbox, if it is there. */
+export function dropHandler(run: EndedRun, changes: BatchChanges): void {
+  if (isHandlerDue(run, changes)) changes.removeReadable(handlerKey(run));
 }
 
 /** Returns the workflow id of a run's handler. It has the run's id, because its number is used again after a deletion. */

@@ -377,11 +377,11 @@ export class Machine {
 
   #release(changes: BatchChanges): CommandResult {
     if (this.hold === null) return REPEATED;
-    const { environment: name } = this.hold;
+    const { environment: name, backupTime: heldSince } = this.hold;
     if (name) changes.putReadable(ENVIRONMENT_KEY, ENVIRONMENT_CODEC.encode({ name }));
     this.#hold = null;
     changes.remove(HOLD_KEY);
-    changes.effects.push({ type: "released" });
+    changes.effects.push({ type: "released", heldSince });
     return APPLIED;
   }
 

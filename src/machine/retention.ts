@@ -69,6 +69,7 @@ import { hasUnadopted, isUnadopted } from "./adoption.ts";
 import { forgetAttributes } from "./attributes.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_REACHED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
+import { dropHandler } from "./failure-handlers.ts";
 import { debtOf, indexOwing } from "./owed.ts";
 import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./requests.ts";
 import { copyOf, endedKey } from "./run-events.ts";
@@ -299,6 +300,7 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
       changes.putReadable(runKey(run), encodeRunRecord({ ...record, flags }));
       return APPLIED;
     }
+    if (command.dropsHandler === true) dropHandler(command, changes);
     if (record.retentionMs !== null) changes.runs.deletedEarly += 1;
     const expired = { ...record, retentionMs: DELETED_RETENTION_MS };
     changes.remove(endedKey(run, record));
@@ -359,7 +361,8 @@ function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
 export function applyDismiss(command: RunDismiss, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
   const record = endedRecord(command, changes);
-  if (record !== undefined && (isOpenFailure(record) || debtOf(record) !== null)) {
+  if (command.onlyHandler === true) dropHandler(command, changes);
+  else if (record !== undefined && (isOpenFailure(record) || debtOf(record) !== null)) {
     changes.putReadable(
       runKey(run),
       encodeRunRecord({

@@ -56,6 +56,12 @@ export class Environment {
     return encodeBatch(0, [encodeCommand({ type: "EnvironmentSet", ...command })]);
   }
 
+  /** Returns the error with which a member must stop if the cluster runs under another value, or will once it is released. */
+  refusal(): DatabaseMismatchError | null {
+    const { name, group } = this.#parts;
+    return this.#isForeign && group.hold?.environment !== name ? this.#mismatch("") : null;
+  }
+
   /** Stores the value of a member, if that is due. @throws {DatabaseMismatchError} if another value has taken its place. */
   async check(): Promise<void> {
     const { name, group, abortSignal, logger } = this.#parts;

@@ -92,6 +92,8 @@ export class PostgresHost implements RaftHost {
   readonly #membership: Job;
   readonly #closing = new AbortController();
   #group: ClusterGroup | null = null;
+  /** Null until its first check has passed. */
+  #environment: Environment | null = null;
   #environmentCheck: Job | null = null;
   #publisher: Publisher | null = null;
   #watch: DefinitionWatch | null = null;
@@ -215,6 +217,7 @@ export class PostgresHost implements RaftHost {
     await this.#until(isMember, JOIN_MS + 3 * this.#options.leaseMs);
     if (environment === null) return;
     await environment.check();
+    this.#environment = environment;
     const onFatal = (error: unknown): void => this.fail(error);
     this.#environmentCheck = new Job("environment", { ...this.#options, onFatal }, () =>
       environment.check(),
@@ -228,6 +231,12 @@ export class PostgresHost implements RaftHost {
     this.#group?.knownToAll(Math.min(COMMAND_LEVEL, levelOfAll(members)));
     // A node that has just joined is called only once its row is known.
     if (this.#heartbeat.replicaId !== 0) this.#heartbeat.wake();
+  }
+
+  /** The periodic check would come after the first steps. */
+  released(): void {
+    const refusal = this.#environment?.refusal();
+    if (refusal) this.fail(refusal);
   }
 
   leaderChanged(notice: LeaderNotice, deliver: () => void): void {

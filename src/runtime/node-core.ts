@@ -6,7 +6,7 @@
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
 import { type Interceptor, stepWrapper } from "../api/interceptors.ts";
-import { optionsObject } from "../api/options.ts";
+import { checkFlag, optionsObject } from "../api/options.ts";
 import { callBounds } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
@@ -14,8 +14,9 @@ import type { IntervalTimer } from "../cluster/interval-timer.ts";
 import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
-import { RuntimeClosedError } from "../errors/index.ts";
+import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import type { HistoryLimits, Retention } from "../model/base/limits.ts";
+import { assertWellFormed } from "../model/base/names.ts";
 import { NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
@@ -287,7 +288,29 @@ export class NodeCore {
       release: async (options) => {
         const checked = optionsObject("cluster.release", options, { known: ["callTimeout"] });
         const bounds = callBounds("cluster.release", checked, CALL_TIMEOUT_MS);
+        const { length: dueHandlers } = await this.group.calls.dueHandlers(bounds);
         await this.group.calls.releaseCluster(bounds);
+        return { dueHandlers };
+      },
+      dueHandlers: async (options) => {
+        const call = "cluster.dueHandlers";
+        const checked = optionsObject(call, options, { known: ["callTimeout"] });
+        return this.group.calls.dueHandlers(callBounds(call, checked, CALL_TIMEOUT_MS));
+      },
+      dropHandlers: async (options) => {
+        const field = "cluster.dropHandlers";
+        const { workflowId, all, ...checked } = optionsObject(field, options, {
+          known: ["workflowId", "all", "callTimeout"],
+        });
+        if (checkFlag(`${field}.all`, all) === (workflowId !== undefined)) {
+          const found = workflowId === undefined ? "neither" : "both";
+          throw new InvalidArgumentError({ field, expected: "a workflowId or all: true", found });
+        }
+        if (workflowId !== undefined) assertWellFormed(workflowId, `${field}.workflowId`);
+        return this.group.calls.dropHandlers(
+          workflowId ?? null,
+          callBounds(field, checked, CALL_TIMEOUT_MS),
+        );
       },
       leave: async (options) => {
         if (this.#closing !== null) throw this.#closedError();

@@ -59,7 +59,7 @@ const END_EVENTS = [
 /** Receivers of a group's changes: the event hub, and the host, which learns of member and leader changes first. */
 interface NodeListenerOptions {
   readonly events: EventHub<RuntimeEvents>;
-  readonly host: Pick<RaftHost, "membersChanged" | "leaderChanged">;
+  readonly host: Pick<RaftHost, "membersChanged" | "leaderChanged" | "released">;
 }
 
 /** Returns the listener for a node's group. Expensive events are built only if they have a listener. */
@@ -121,7 +121,9 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
         });
       });
     },
+    released: () => host.released?.(),
     eventsMissed: (since) => {
+      host.released?.();
       events.emit("eventsMissed", { since: new Date(since) });
     },
   };

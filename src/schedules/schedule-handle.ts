@@ -83,9 +83,19 @@ async function setUp(
       const { cause } = error as Error;
       if (!(cause instanceof ScheduleNotFoundError) || left === 0) throw error;
       // The schedule was just deleted. A new one can start once its run has ended.
-      await client.getRun(workflowId).waitForCompletion({ timeout: ENDING_MS });
+      await endDeleted(client, workflowId);
     }
   }
+}
+
+/** Waits for the run of a deleted schedule. In a hold, its step or start would keep it open until the release, so it is terminated. */
+async function endDeleted(client: ScheduleClient, workflowId: string): Promise<void> {
+  const { runNumber, isHeld } = await client.getRun(workflowId).describe();
+  const run = client.getRun(scheduleWorkflow, workflowId, { runNumber });
+  // Another caller may have created the schedule again.
+  if (!(await run.query("state")).isDeleted) return;
+  if (isHeld === true) await run.terminate({ reason: "the schedule was deleted" });
+  else await run.waitForCompletion({ timeout: ENDING_MS });
 }
 
 /** Returns the handle of a schedule. @throws {InvalidArgumentError} if the id is invalid. */

@@ -26,8 +26,11 @@ export const HELD_TEXT =
   "The cluster was restored from a backup, or copied from another environment, and is held: no step starts and no timer fires until it is released";
 
 /** The warning that goes with a release; `backupTime` is formatted. */
-export function releaseWarning(backupTime: string): string {
-  return `Steps that the old cluster ran after the backup (${backupTime}) may run again, even those with atMostOnce.`;
+export function releaseWarning(backupTime: string, dueHandlers = 0): string {
+  const steps = `Steps that the old cluster ran after the backup (${backupTime}) may run again, even those with atMostOnce.`;
+  if (dueHandlers === 0) return steps;
+  const runs = dueHandlers === 1 ? "1 ended run" : `${dueHandlers} ended runs`;
+  return `${steps} The release starts the onFailure workflow of ${runs}; see raftwork cluster handlers.`;
 }
 
 /** Describes whether the cluster works, how many more nodes it can lose, and which links are broken. */

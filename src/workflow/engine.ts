@@ -283,14 +283,14 @@ export class WorkflowEngine implements ExecutorOwner {
   }
 
   /** Called on the leader when the hold of the cluster has ended: dispatches each run again, once it has consumed all its events. */
-  clusterReleased(): void {
+  clusterReleased(heldSince: number): void {
     if (this.#stopped) return;
     this.#cachedRuns.replayBacklog(this.#slots.values());
     this.#dispatcher.clusterReleased();
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
+      slot.progress.clusterReleased(slot.run, heldSince);
       if (executor === null) continue;
-      slot.progress.clusterReleased(slot.run);
       this.#stepTurn(slot, () => {
         this.#dispatcher.maybeDispatch(slot, executor);
       });

@@ -54,6 +54,8 @@ export interface GroupListener
   runEnded(ended: RunEndedEffect, reader: Pick<RunReader, "waitMsAtEnd">): void;
   /** Called once after startup with the members of the recovered state, before any change. */
   membersLoaded?(members: Members): void;
+  /** The hold has ended. Called before any step starts. */
+  released?(): void;
   /** A snapshot has replaced the events committed after `since` (machine time in ms). */
   eventsMissed(since: number): void;
   /** The ids are 0 and null when this node knows no leader. */
@@ -521,9 +523,10 @@ export class WorkflowGroup {
     const { listener, logger } = this.#options;
     const internal: InternalListener = {
       endedEarly: (run, progress) => this.calls.queries.emitLastGraphEvents(run, progress),
-      clusterReleased: () => {
+      clusterReleased: (heldSince) => {
         logger.info({}, "cluster released");
-        this.#backgroundJobs.clusterReleased(() => this.#engine.clusterReleased());
+        listener.released?.();
+        this.#backgroundJobs.clusterReleased(() => this.#engine.clusterReleased(heldSince));
       },
       outboxGrew: () => this.#backgroundJobs.checkOutbox(),
       queueChanged: (name) => this.#backgroundJobs.starts.queueChanged(name),

@@ -5,10 +5,10 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { query, update } from "../../src/api/messages.ts";
 import { defineQueue } from "../../src/api/queue.ts";
 import { RETENTION } from "../../src/model/base/limits.ts";
-import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
+import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { BACKUP_TIME, hold } from "../support/hold.ts";
+import { hold } from "../support/hold.ts";
 import { seeds } from "./seeds.ts";
 
 /** Longer than every timer, retry delay, timeout and retention of these tests. */
@@ -18,6 +18,7 @@ const JOINING = { initialNodes: [], join: ["n1"] };
 /** Calls of step functions, as `workflow id#attempt`. */
 let calls: string[] = [];
 let isBeforeBackup = true;
+let backupTime = 0;
 let cluster: NodeCluster;
 
 function work({ workflowId }: { workflowId: string }): (step: { attempt: number }) => void {
@@ -80,7 +81,16 @@ const renews = defineWorkflow({ name: "renews", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("go");
   await ctx.continueAsNew();
 });
+const refund = defineWorkflow(
+  { name: "refund", version: 1 },
+  async (ctx, run: { workflowId: string }) => ctx.step("work", work(run)),
+);
+const order = defineWorkflow({ name: "order", version: 1, onFailure: refund }, async (ctx) =>
+  ctx.sleep("1d"),
+);
 const workflows = [
+  order,
+  refund,
   renews,
   lingers,
   plain,
@@ -116,8 +126,10 @@ async function restored(
   });
   await cluster.wait(before(cluster.node("n1")));
   await cluster.advance(100);
+  backupTime = Math.ceil(cluster.scheduler.wallMs());
   await cluster.stop("n1");
-  await cluster.wait(hold(await cluster.disk("n1").open()));
+  await cluster.advance(100);
+  await cluster.wait(hold(await cluster.disk("n1").open(), backupTime));
   isBeforeBackup = false;
   calls = [];
   await cluster.wait(cluster.start("n1"));
@@ -171,15 +183,17 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     expect(Object.values(held)).toEqual(Array.from({ length: 8 }, () => "running"));
     expect((await cluster.wait(client().getQueue("few").describe())).waiting).toBe(1);
     for (const nodeId of cluster.living) {
-      expect(cluster.node(nodeId).cluster.info().held).toEqual({ backupTime: BACKUP_TIME });
+      expect(cluster.node(nodeId).cluster.info().held).toEqual({ backupTime });
       const own = cluster.lines.filter(({ fields }) => fields["nodeId"] === nodeId);
       expect(own.find(({ message }) => message.includes("is held"))?.level).toBe("warn");
     }
 
     await release();
-    // As after any failover, a step that was pending before the leader's term counts as interrupted.
-    const first = ["once", "parent-child", "queued", "sleeps"].map((id) => `${id}#1`);
-    const second = ["hangs", "listens", "plain", "retries"].map((id) => `${id}#2`);
+    // Only a step that was pending at the time of the backup may have had an attempt.
+    const first = ["listens", "once", "parent-child", "plain", "queued", "sleeps"].map(
+      (id) => `${id}#1`,
+    );
+    const second = ["hangs", "retries"].map((id) => `${id}#2`);
     expect(calls.toSorted()).toEqual([...first, ...second].toSorted());
     expect(new Set(Object.values(await statuses()))).toEqual(new Set(["completed"]));
     await restartLeader();
@@ -209,6 +223,60 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     expect(calls).toEqual([]);
     await cluster.wait(client().getRun("paused").resume());
     await cluster.until(() => calls.length === 1);
+  });
+
+  /** Terminates these orders in the hold. */
+  async function terminated(ids: readonly string[]): Promise<void> {
+    await restored({ size }, async (runtime) => {
+      for (const id of ids) await start(runtime, "order", id);
+    });
+    await cluster.wait(client().forEachRun({ status: "running" }, (run) => run.terminate()));
+  }
+
+  test("lists the onFailure workflows that are due, and starts those that are neither dropped nor deleted", async () => {
+    await terminated(["deleted", "dropped", "erased", "kept"]);
+    expect(await cluster.wait(client().cluster.dueHandlers())).toHaveLength(4);
+    await cluster.wait(client().getRun("deleted").delete());
+    await cluster.wait(client().getRun("erased").delete({ children: true }));
+    expect(await cluster.wait(client().cluster.dropHandlers({ workflowId: "dropped" }))).toBe(1);
+    await restartLeader();
+    expect(await cluster.wait(client().cluster.dueHandlers())).toEqual([
+      { workflowId: "kept", runNumber: 1, onFailure: "refund" },
+    ]);
+    expect(await cluster.wait(client().cluster.release())).toEqual({ dueHandlers: 1 });
+    await cluster.advance(1000);
+    expect(calls).toEqual(["kept#1"]);
+  });
+
+  test("drops all onFailure workflows at once, but only when asked for all", async () => {
+    await terminated(["a", "b"]);
+    for (const options of [{}, { all: true, workflowId: "a" }])
+      await expect(client().cluster.dropHandlers(options)).rejects.toMatchObject({
+        code: "ERR_INVALID_ARGUMENT",
+      });
+    expect(await cluster.wait(client().cluster.dropHandlers({ all: true }))).toBe(2);
+    await release();
+    expect([calls, await statuses()]).toEqual([[], { a: "terminated", b: "terminated" }]);
+  });
+
+  test("describes its open runs as held", async () => {
+    await restored({ size }, (runtime) => start(runtime, "listens"));
+    expect((await cluster.wait(client().getRun("listens").describe())).isHeld).toBe(true);
+    await release();
+    expect(await cluster.wait(client().getRun("listens").describe())).not.toHaveProperty("isHeld");
+  });
+
+  test("lets a program replace a schedule that waits for a step, from several callers", async () => {
+    const setUp = (): Promise<unknown> =>
+      client().schedule(plain, { scheduleId: "s", every: "2s" });
+    await restored({ size });
+    await cluster.wait(setUp());
+    await cluster.advance(1000);
+    await cluster.wait(client().getSchedule("s").delete());
+    await cluster.wait(Promise.all([setUp(), setUp(), setUp()]));
+    await release();
+    await cluster.advance(3000);
+    expect(calls).not.toEqual([]);
   });
 
   test("keeps ended runs and times no run out", async () => {
@@ -303,7 +371,7 @@ test("a node of a released version cannot join", async () => {
   await restored({ size: 1 });
   const commandLevels = { known: 3, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
   await expect(cluster.wait(cluster.start("n2", { ...JOINING, commandLevels }))).rejects.toThrow(
-    "the cluster uses level 4; install a newer version",
+    `the cluster uses level ${COMMAND_LEVEL}; install a newer version`,
   );
 });
 

@@ -117,6 +117,18 @@ describe("environment", () => {
     expect(isHeld(await open(url, "next", { environment: "production" }))).toBe(false);
   });
 
+  test("that node starts no step if the release comes before its next heartbeat", async () => {
+    const { url, node } = await production();
+    await node.close();
+    const stray = await open(url, "stray", { environment: "staging" });
+    const fatal = stray.events.once("fatal");
+    const back = await open(url, "back", { environment: "production" });
+    await back.cluster.release({ callTimeout: "2m" });
+    await back.getRun("r").waitForCompletion();
+    expect(mails).toEqual(["back"]);
+    expect((await fatal).error).toMatchObject({ code: "ERR_DATABASE_MISMATCH" });
+  });
+
   test("a follower stores the first one, and a node without the option holds no copy", async () => {
     const url = await server.createDatabase();
     const leader = await open(url, "leader");

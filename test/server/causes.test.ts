@@ -1,10 +1,11 @@
 // Goal: runs that need attention are grouped by cause, and a node repairs all runs of a cause once, through their queue. Method: a real
 // node and its HTTP API.
 import { defineQueue, defineWorkflow } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { CausesAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
+import { GroupCalls } from "../../src/workflow/calls/calls.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { got, openServed, type Served } from "./support/served.ts";
@@ -264,6 +265,21 @@ test("deleting a cause deletes the earlier runs of its ids", async () => {
   await fail(served, ["torn 1", "torn 2"]);
   await expect.poll(await repair(served, "delete")).toMatchObject({ isOver: true, done: 2 });
   expect(await served.runtime.countRuns({})).toBe(0);
+});
+
+test("deleting a cause skips an id whose run is repaired just after its check", async () => {
+  await using served = await openServed(WORKFLOWS);
+  await fail(served, ["mended 1"]);
+  using remove = vi.spyOn(GroupCalls.prototype, "delete");
+  remove.mockImplementationOnce(async function (this: GroupCalls, ...call) {
+    fixed.add("mended 1");
+    await (await served.runtime.getRun("job-0").fork()).waitForCompletion();
+    return this.delete(...call);
+  });
+  await expect
+    .poll(await repair(served, "delete"))
+    .toMatchObject({ isOver: true, done: 0, skipped: 1 });
+  expect(await served.runtime.countRuns({})).toBe(2);
 });
 
 test("a bulk operation is refused if its cause has runs that were not confirmed", async () => {

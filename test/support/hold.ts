@@ -6,16 +6,19 @@ import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 
-/** The time that the holds of tests give as that of their backup. */
-export const BACKUP_TIME: number = Date.UTC(2026, 0, 1, 14, 2);
+/** The time that the hold of a node without runs gives as that of its backup. */
+const BACKUP_TIME: number = Date.UTC(2026, 0, 1, 14, 2);
 
 /** Writes the hold into the storage of a node that is its cluster's only member. */
-export async function hold(backend: Parameters<typeof NodeStore.open>[0]): Promise<void> {
+export async function hold(
+  backend: Parameters<typeof NodeStore.open>[0],
+  backupTime: number = BACKUP_TIME,
+): Promise<void> {
   await using store = await NodeStore.open(backend);
   const { nodeId = "", incarnation = 0 } = store.identity ?? {};
   const { replicaId, appliedIndex, generation, confState } = store.group(ONLY_GROUP);
   const node = { nodeId, replicaId, incarnation, address: "" };
-  const rows = heldRows({ backupTime: BACKUP_TIME }, node);
+  const rows = heldRows({ backupTime }, node);
   const changes = { keys: rows.map(({ key }) => key), values: rows.map(({ value }) => value) };
   await store.save([
     { group: ONLY_GROUP, state: { appliedIndex, generation, confState, changes } },

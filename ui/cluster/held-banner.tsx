@@ -39,7 +39,10 @@ export function HeldBanner() {
             await send("/cluster/release", {});
           }}
         >
-          <p>Stop the old cluster first. {releaseWarning(clockText(held.backupTime))}</p>
+          <p>
+            Stop the old cluster first.{" "}
+            {releaseWarning(clockText(held.backupTime), held.dueHandlers)}
+          </p>
         </Dialog>
       )}
     </section>

@@ -51,6 +51,8 @@ export const LEVELS = {
   forkRelatives: 5,
   /** `RunDelete.unmarks` and `isDecided`, with which a delete of several runs takes all of them or none. */
   wholeDeletes: 5,
+  /** `RunDelete.dropsHandler` and `RunDismiss.onlyHandler`. Older members would start the `onFailure` handler. */
+  droppedHandlers: 5,
   /** `ForkInheritance.checks`. Older members would write the start without them, and not block the fork. */
   forkChecks: 5,
   /** RunUnhandled, which frees the ids of the messages that an ended run has not handled. */

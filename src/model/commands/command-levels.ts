@@ -135,14 +135,17 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [9, 4],
     ]),
   ],
-  // RunDelete: unmarks, is_decided.
+  // RunDelete: unmarks, is_decided, drops_handler.
   [
     42,
     new Map([
       [9, 5],
       [10, 5],
+      [11, LEVELS.droppedHandlers],
     ]),
   ],
+  // RunDismiss: only_handler.
+  [43, new Map([[6, LEVELS.droppedHandlers]])],
 ]);
 
 /** The levels that a node supports: those of this version, unless a test simulates another. */

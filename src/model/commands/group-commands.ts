@@ -65,12 +65,16 @@ export interface RunDelete extends EndedRunCall {
   readonly unmarks?: boolean | undefined;
   /** The call has marked all its runs, so a fork that has started since does not keep this one. @defaultValue false */
   readonly isDecided?: boolean | undefined;
+  /** The run's `onFailure` handler is not to start, if it has not yet. @defaultValue false */
+  readonly dropsHandler?: boolean | undefined;
 }
 
 /** Marks a run that has failed or owes a compensation as needing no attention. */
 export interface RunDismiss extends EndedRunCall {
   readonly type: "RunDismiss";
   readonly reason: string;
+  /** Dismisses the run's `onFailure` handler, if it has not started, instead of the run. @defaultValue false */
+  readonly onlyHandler?: boolean | undefined;
 }
 
 /** Names the messages that an ended run has not handled. The leader finds them by replaying the run. */
@@ -202,8 +206,13 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | RunUnhandled
     onlyMarks: optional(flag),
     unmarks: optional(flag),
     isDecided: optional(flag),
+    dropsHandler: optional(flag),
   }),
-  RunDismiss: tableForm(43, "RunDismiss", { ...ENDED_RUN_FIELDS, reason: text }),
+  RunDismiss: tableForm(43, "RunDismiss", {
+    ...ENDED_RUN_FIELDS,
+    reason: text,
+    onlyHandler: optional(flag),
+  }),
   RunUnhandled: tableForm(44, "RunUnhandled", {
     workflowId: name,
     runNumber: uint64,

@@ -67,6 +67,8 @@ export interface RaftHost {
   start(group: WorkflowGroup): Promise<void>;
   /** Called when the members have changed. */
   membersChanged(members: Members): void;
+  /** Called before any step starts when the hold has ended, or a snapshot may have ended it. */
+  released?(): void;
   /** Called when the log reports a leader. While `tell` emits the event, `admin.info()` returns the same leader and term. */
   leaderChanged(notice: LeaderNotice, deliver: () => void): void;
   /** Starts advertising this node's registered workflows to other nodes. */

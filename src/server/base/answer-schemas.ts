@@ -358,7 +358,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   encryption: v.optional(
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),
-  held: v.optional(v.object({ backupTime: v.number() })),
+  held: v.optional(v.object({ backupTime: v.number(), dueHandlers: v.optional(v.number()) })),
   database: v.optional(v.object({ isReachable: v.boolean() })),
   standing: v.string(),
 });

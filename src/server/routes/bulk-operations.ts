@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { eachConcurrently } from "../../api/bulk.ts";
-import { RaftworkError } from "../../errors/index.ts";
+import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
@@ -147,11 +147,15 @@ export class BulkOperation {
         // A retry adds one event. A run that is blocked again adds none.
         this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
       } else if (action === "dismiss") await run.dismiss({ reason });
-      // A run that needs attention is the newest of its id.
-      else await client.runAt({ workflowId, runNumber: null }).delete();
+      // All runs of the id go, unless one has started since the check.
+      else await calls.delete({ workflowId, runNumber: null }, false, node.bounds(), found);
       this.#counts.done += 1;
       call.auditRun(workflowId, OUTCOMES[action]);
     } catch (error) {
+      if (error instanceof WorkflowNotFoundError && this.request.do === "delete") {
+        this.#counts.skipped += 1;
+        return;
+      }
       const isOurs = error instanceof RaftworkError;
       if (!isOurs) node.core.logger.error({ err: error, workflowId }, "a bulk operation failed");
       const { code, message } = isOurs ? error : { code: "ERR_INTERNAL", message: "see the log" };

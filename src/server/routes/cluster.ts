@@ -13,6 +13,7 @@ import type {
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { Duration } from "../../util/duration.ts";
 import { quorumText } from "../../view/cluster.ts";
+import { heldHandlers } from "../../workflow/calls/delete-calls.ts";
 import { clusterAnswer, figuresAnswer, workflowsAnswer } from "../base/answer-schemas.ts";
 import { consistency } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -46,6 +47,23 @@ export const clusterReads: readonly Route[] = [
     summary: "Lists the cluster's members and their status",
     answers: { 200: clusterAnswer },
     handle: async ({ node }) => ({ status: 200, body: await clusterOf(node) }),
+  }),
+  route({
+    method: "GET",
+    path: "/cluster/handlers",
+    role: "read",
+    summary: "Lists the runs whose onFailure workflow starts when the hold ends",
+    answers: {
+      200: v.object({
+        handlers: v.array(
+          v.object({ workflowId: v.string(), runNumber: v.number(), onFailure: v.string() }),
+        ),
+      }),
+    },
+    handle: async ({ node }) => ({
+      status: 200,
+      body: { handlers: await node.runtime.cluster.dueHandlers() },
+    }),
   }),
   route({
     method: "GET",
@@ -125,7 +143,12 @@ function messagesOf(
 
 async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
   const { nodeId: _asked, ...stats } = await node.runtime.cluster.stats();
-  return { asOf: node.asOf(), ...stats, standing: quorumText(stats) };
+  // A local read: this route also answers without a quorum.
+  const held = stats.held && {
+    ...stats.held,
+    dueHandlers: (await heldHandlers(node.core.group.reader.state)).length,
+  };
+  return { asOf: node.asOf(), ...stats, ...(held && { held }), standing: quorumText(stats) };
 }
 
 const duration = v.union([v.number(), v.string()]);
@@ -176,6 +199,19 @@ export const clusterCalls: readonly Route[] = [
       await cluster.leave({ drain: body.drain as Duration | undefined });
       return { status: 200, body: { nodeId } };
     },
+  }),
+  route({
+    method: "POST",
+    path: "/cluster/handlers/drop",
+    role: "admin",
+    summary:
+      "Drops the onFailure workflows that wait for the end of the hold: those of one workflow id, or all",
+    body: v.strictObject({ workflowId: v.optional(v.string()), all: v.optional(v.boolean()) }),
+    answers: { 200: v.object({ dropped: v.number() }) },
+    handle: async ({ node, body }) => ({
+      status: 200,
+      body: { dropped: await node.runtime.cluster.dropHandlers(body) },
+    }),
   }),
   route({
     method: "POST",

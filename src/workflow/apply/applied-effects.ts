@@ -65,7 +65,7 @@ export class AppliedEffects {
       return;
     }
     if (effect.type === "released") {
-      this.#listener.clusterReleased();
+      this.#listener.clusterReleased(effect.heldSince);
       return;
     }
     const { run } = effect;

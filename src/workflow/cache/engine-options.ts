@@ -48,7 +48,7 @@ export interface EngineListener {
   /** A queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void;
   /** The hold of a restored cluster has ended. */
-  clusterReleased(): void;
+  clusterReleased(heldSince: number): void;
   /** Streams of a run have grown. */
   streamsGrew(run: ActiveRun, names: readonly string[]): void;
   /** `reason` is "" when none was given. */

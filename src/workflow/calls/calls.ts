@@ -3,6 +3,7 @@
  * queue changes), waits (run-waits.ts) and reads.
  */
 
+import type { DueHandler } from "../../api/cluster.ts";
 import type { LookCounts } from "../../api/description.ts";
 import type {
   CallBounds,
@@ -86,7 +87,13 @@ import {
   startAnswer,
   waitTimedOut,
 } from "./call-answers.ts";
-import { deleteRuns, dismissRun } from "./delete-calls.ts";
+import {
+  type Deletion,
+  deleteRuns,
+  dismissRun,
+  dropHandlers,
+  heldHandlers,
+} from "./delete-calls.ts";
 import {
   childFork,
   type ForkCallOptions,
@@ -238,8 +245,22 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
-  delete(target: RunTarget, children: boolean, bounds: CallBounds): Promise<void> {
-    return deleteRuns({ target, children }, bounds, this.#callOptions(bounds));
+  delete(
+    target: RunTarget,
+    children: boolean,
+    bounds: CallBounds,
+    last?: Deletion["last"],
+  ): Promise<void> {
+    return deleteRuns({ target, children, last }, bounds, this.#callOptions(bounds));
+  }
+
+  dropHandlers(workflowId: string | null, bounds: CallBounds): Promise<number> {
+    return dropHandlers(workflowId, bounds, this.#callOptions(bounds));
+  }
+
+  async dueHandlers(bounds: CallBounds): Promise<DueHandler[]> {
+    await this.#caughtUp(bounds);
+    return (await heldHandlers(this.#options.applyLoop)).map(({ runId: _id, ...due }) => due);
   }
 
   dismiss(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {

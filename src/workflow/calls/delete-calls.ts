@@ -1,5 +1,6 @@
 /**
- * Deleting and dismissing ended runs. The called node finds the runs and names each by its run id,
+ * Deleting and dismissing ended runs, and the `onFailure` handlers that wait for the end of a hold.
+ * The called node finds the runs and names each by its run id,
  * so a repeated command never reaches a later run with the same workflow id and number.
  *
  * A delete takes one command per run, or several for a long history. Children go before their
@@ -8,9 +9,10 @@
  * marks, and one that has all its marks cannot be refused.
  */
 import { eachConcurrently } from "../../api/bulk.ts";
+import type { DueHandler } from "../../api/cluster.ts";
 import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
-import { handlerId } from "../../machine/failure-handlers.ts";
+import { handlerId, isHandlerDue, pairedRunId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { DELETED_RETENTION_MS } from "../../machine/retention.ts";
 import { LEVELS } from "../../model/base/levels.ts";
@@ -24,7 +26,7 @@ import {
   type RunDismiss,
 } from "../../model/commands/command.ts";
 import { RUN_STATUSES } from "../../model/commands/command-choices.ts";
-import { decodeOutbox, outboxKey } from "../../model/commands/run-links.ts";
+import { allOutbox, decodeOutbox, parseOutboxKey } from "../../model/commands/run-links.ts";
 import { isOpenFailure, RUN_FLAGS } from "../../model/run-record.ts";
 import {
   heldOf,
@@ -35,7 +37,7 @@ import {
   statusRange,
 } from "../../model/state/state-keys.ts";
 import type { KeyRange } from "../../model/state/state-reader.ts";
-import { readValue } from "../../model/state/state-rows.ts";
+import { readRow } from "../../model/state/state-rows.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { ForkCallOptions } from "./fork-calls.ts";
 import type { CallDependencies } from "./proposed-call.ts";
@@ -85,15 +87,24 @@ async function failedBelow(run: RunView, options: Options): Promise<RunView[]> {
   return below.filter((child) => isOpenFailure(child) && machine.isNewest(child));
 }
 
+/** The runs to delete. */
+export interface Deletion {
+  readonly target: RunTarget;
+  readonly children: boolean;
+  /** The target counts as not found unless this is its last run. @defaultValue any */
+  readonly last?: Pick<RunView, "runNumber" | "startedAt"> | undefined;
+}
+
 /** Deletes runs. The timeout applies to each command. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
 export async function deleteRuns(
-  { target, children }: { readonly target: RunTarget; readonly children: boolean },
+  deletion: Deletion,
   bounds: CallBounds,
   options: Options,
 ): Promise<void> {
+  const { target, children } = deletion;
   const requestId = await newRequest("RunDelete", target, bounds, options);
   if (requestId === null) return;
-  const find = (): Promise<RunView[][]> => findGenerations(target, children, options);
+  const find = (): Promise<RunView[][]> => findGenerations(deletion, options);
   let generations = await find();
   const canUnmark = options.proposals.knownLevel >= LEVELS.wholeDeletes;
   const isDecided = canUnmark && children && generations.flat().length > 1 ? true : undefined;
@@ -131,19 +142,42 @@ export async function deleteRuns(
 
 /** Returns the runs to delete, the deepest children first. @throws {RunNotEndedError} */
 async function findGenerations(
-  target: RunTarget,
-  children: boolean,
+  { target, children, last }: Deletion,
   options: Options,
 ): Promise<RunView[][]> {
   const generations: RunView[][] = [];
-  for (let runs = await targetRuns(target, options); runs.length > 0; ) {
+  let runs = await targetRuns(target, options);
+  const { runNumber, startedAt } = runs.at(-1) ?? {};
+  if (last && (last.runNumber !== runNumber || last.startedAt !== startedAt)) return [];
+  const seen = new Set(runs.map(({ runId }) => runId.join()));
+  while (runs.length > 0) {
     const open = runs.find(({ status }) => status === "running");
     if (open !== undefined) throw new RunNotEndedError({ ...open, call: "delete" });
     generations.unshift(runs);
     if (!children) break;
-    runs = [...(await childrenOf(runs, options)), ...(await handlerRuns(runs, options))];
+    const forks = generations.length > 1 ? await forksOf(runs, options) : [];
+    const below = [
+      ...(await childrenOf(runs, options)),
+      ...(await handlerRuns(runs, options)),
+      ...forks,
+    ];
+    runs = below.filter(({ runId }) => !seen.has(runId.join()) && seen.add(runId.join()));
   }
   return generations;
+}
+
+/** Returns the newest fork of each run, whatever its workflow id, with its continuations. */
+async function forksOf(sources: readonly RunView[], options: Options): Promise<RunView[]> {
+  const forks: RunView[] = [];
+  for (const { forkedTo, runId } of sources) {
+    const fork =
+      forkedTo && options.applyLoop.machine.findRun(forkedTo.workflowId, forkedTo.runNumber);
+    const start = fork && options.reader.eventAt(fork, 0)?.command;
+    // Another run may have the number of a deleted fork.
+    if (forkedTo && start?.type === "RunStart" && start.forkedFrom?.runId.join() === runId.join())
+      for (const run of await targetRuns({ ...forkedTo, follow: true }, options)) forks.push(run);
+  }
+  return forks;
 }
 
 function wasForkedSince({ workflowId, runNumber, forkedTo }: RunView, options: Options): boolean {
@@ -210,12 +244,58 @@ async function handlerRuns(runs: readonly RunView[], options: Options): Promise<
   for (const run of runs) {
     if ((run.flags & RUN_FLAGS.hasFailureHandler) === 0) continue;
     const workflowId = handlerId(run);
-    // A start that is still in the outbox counts as an open run.
-    if (readValue(options.applyLoop.overlay, outboxKey(run, `$${workflowId}`), decodeOutbox))
+    // A start that is still in the outbox counts as an open run, unless the delete drops it.
+    if (isHandlerDue(run, options.applyLoop.overlay) && !isHandlerHeld(run, options))
       throw new RunNotEndedError({ workflowId, call: "delete" });
     for (const handler of await storedRuns(workflowId, options)) handlers.push(handler);
   }
   return handlers;
+}
+
+/** True if a run's handler waits for the end of a hold. Outside of one it is about to start, and a delete must not race with that. */
+function isHandlerHeld(run: RunView, { applyLoop }: Options): boolean {
+  return applyLoop.machine.hold !== null && isHandlerDue(run, applyLoop.overlay);
+}
+
+/** Returns the handlers that the end of the hold will start, with the ids of their ended runs, as far as this node knows. */
+export async function heldHandlers({
+  machine,
+  overlay,
+}: Pick<Options["applyLoop"], "machine" | "overlay">): Promise<
+  (DueHandler & { readonly runId: Uint8Array })[]
+> {
+  if (machine.hold === null) return [];
+  const handlers = [];
+  for await (const page of overlay.scan(allOutbox())) {
+    for (const row of page) {
+      const call = readRow(overlay, row, ({ value }) => decodeOutbox(value));
+      if (call.type !== "RunStart") continue;
+      const { workflowId, runNumber } = parseOutboxKey(row.key);
+      handlers.push({
+        workflowId,
+        runNumber,
+        onFailure: call.workflowName,
+        runId: pairedRunId(call.runId),
+      });
+    }
+  }
+  return handlers;
+}
+
+/** Drops the held handlers of a workflow id, or with null all. Returns their number. */
+export async function dropHandlers(
+  id: string | null,
+  bounds: CallBounds,
+  options: Options,
+): Promise<number> {
+  await options.caughtUp();
+  const all = await heldHandlers(options.applyLoop);
+  const handlers = all.filter(({ workflowId }) => id === null || workflowId === id);
+  await eachConcurrently(handlers.values(), CONCURRENCY, ({ workflowId, runNumber, runId }) => {
+    const call = { requestId: options.ids.id16(), reason: "", onlyHandler: true };
+    return propose({ type: "RunDismiss", workflowId, runNumber, runId, ...call }, bounds, options);
+  });
+  return handlers.length;
 }
 
 /** The workflow ids that children may have, and the run ids of their parents. */
@@ -332,7 +412,11 @@ async function deleteRun(
   options: Options,
 ): Promise<void> {
   const { workflowId, runNumber, runId, flags } = run;
-  const name = { workflowId, runNumber };
+  const name = {
+    workflowId,
+    runNumber,
+    ...(isHandlerHeld(run, options) && { dropsHandler: true }),
+  };
   const held: Uint8Array[] = [];
   if ((flags & RUN_FLAGS.holdsRequests) !== 0) {
     await forEachKey(heldOf(name), options, (key) => held.push(parseHeldKey(key)));

@@ -217,6 +217,7 @@ export class RunReader {
       forkedTo: run.forkedTo ?? null,
       owedCompensations: run.owed ?? [],
       unhandledMessages,
+      ...(isRunning && applyLoop.machine.hold !== null && { isHeld: true }),
       keptAfterFailure: undecidedKeys(initial?.forkedFrom?.inherited?.checks),
     };
   }

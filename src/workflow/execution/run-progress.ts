@@ -41,6 +41,8 @@ export class RunProgress {
   #logFrom: number | null = null;
   #hydratedThrough = -1;
   #maybeDispatchedThrough: number;
+  /** Machine time at which the hold started, if it has ended since the run last lost its tasks. */
+  #heldSince: number | null = null;
   #seenThrough: number;
   /** Number of graph events that executors have reached. Every replay numbers them the same. */
   #graphEvents = 0;
@@ -84,6 +86,18 @@ export class RunProgress {
    */
   get maybeDispatchedThrough(): number {
     return this.#maybeDispatchedThrough;
+  }
+
+  /** True if an earlier task may have existed for an operation. None has for one that was called in a hold. */
+  mayHaveDispatched({
+    calledAfterSeq,
+    calledAt,
+  }: {
+    readonly calledAfterSeq: number;
+    readonly calledAt: number;
+  }): boolean {
+    const isOfHold = this.#heldSince !== null && calledAt > this.#heldSince;
+    return !isOfHold && calledAfterSeq <= this.#maybeDispatchedThrough;
   }
 
   /** Seq of the last event that is not new to this node, or that a fork has copied. */
@@ -154,6 +168,7 @@ export class RunProgress {
     this.becomeDropped(null);
     // A paused run may have an interrupted attempt that only its task knew.
     this.#maybeDispatchedThrough = seq;
+    this.#heldSince = null;
   }
 
   /** The run waits for a replay. No attempt has started that the replicated state does not know. */
@@ -168,6 +183,7 @@ export class RunProgress {
   elected(run: ActiveRun): void {
     const isCached = !this.isEvicted && this.#state !== "hydrating";
     this.#maybeDispatchedThrough = heldAt(run) ?? run.lastSeq;
+    this.#heldSince = null;
     this.#hasEarlierTasks = false;
     this.#logFrom = isCached ? run.lastSeq + 1 : null;
     if (!isCached) return;
@@ -176,7 +192,9 @@ export class RunProgress {
   }
 
   /** The hold of the cluster has ended. A value in flight must not be proposed twice. */
-  clusterReleased({ lastSeq }: ActiveRun): void {
+  clusterReleased({ lastSeq }: ActiveRun, heldSince: number): void {
+    this.#heldSince = heldSince;
+    if (this.isEvicted || this.#state === "hydrating") return;
     this.#state = "catchingUp";
     this.#catchUpThrough = lastSeq;
     this.#hasEarlierTasks = true;

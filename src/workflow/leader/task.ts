@@ -221,7 +221,7 @@ export function mayHaveStarted(
   { slot, operation }: Task,
   known: PendingOperation | undefined,
 ): boolean {
-  if (known === undefined) return operation.calledAfterSeq <= slot.progress.maybeDispatchedThrough;
+  if (known === undefined) return slot.progress.mayHaveDispatched(operation);
   const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
   // The start of every attempt is recorded except the first, which may have sent a heartbeat.
   return startedAttempt > 0 || (known.attempt === 0 && hasHeartbeat);
