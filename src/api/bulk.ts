@@ -6,6 +6,7 @@
  * continues as new before it is visited, so such a run is found by its old entry and followed.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
+import { isBuiltIn } from "../model/base/names.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { RunFilter, RunSummary } from "./description.ts";
 import { listRequest } from "./list-request.ts";
@@ -141,6 +142,7 @@ async function* runsOf(
     firstPageTime ??= page.machineTime;
     for (const summary of page.runs) {
       if (abortSignal?.aborted === true) return;
+      if (isBuiltIn(summary.workflowName) && query.workflowName === null) continue;
       const { status, closedAt } = summary;
       // The run was open when the first page was read, so its successor sorts before that page.
       const isFollowed = status === CONTINUED && (closedAt ?? 0) > firstPageTime;

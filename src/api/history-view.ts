@@ -10,7 +10,7 @@ import {
   type Sent,
 } from "../model/commands/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
-import { decodeLeniently } from "../model/values/payload-codec.ts";
+import { decodeForDisplay } from "../model/values/payload-codec.ts";
 import type { HistoryEvent, OriginOfFork } from "./description.ts";
 
 /** Maps each public event to the stored event that it was made from. */
@@ -26,7 +26,7 @@ export interface EncodedEvent extends HistoryEvent {
 export function historyEvent(event: RunEvent): HistoryEvent {
   const { payload, ...view } = encodedEvent(event);
   if (payload !== undefined) {
-    const result = decodeLeniently(payload, view.key ?? `value of ${view.type}`);
+    const result = decodeForDisplay(payload, view.key ?? `value of ${view.type}`);
     view.value = view.value === undefined ? result : { ...view.value, result };
   }
   originals.set(view, event);

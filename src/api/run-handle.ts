@@ -13,7 +13,12 @@ import { assertWellFormed } from "../model/base/names.ts";
 import type { Outcome } from "../model/commands/command.ts";
 import type { StreamRowPart } from "../model/commands/stream-commands.ts";
 import { errorOf } from "../model/failure.ts";
-import { assertDecoded, decodeLeniently, decodePayload } from "../model/values/payload-codec.ts";
+import {
+  assertDecoded,
+  decodeForDisplay,
+  decodeLeniently,
+  decodePayload,
+} from "../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { withCallerStack } from "./caller-stack.ts";
@@ -262,7 +267,7 @@ export class RunHandle {
     const { summary, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
     for (const [name, payload] of details.variables)
-      values.push([name, decodeLeniently(payload, name)]);
+      values.push([name, decodeForDisplay(payload, name)]);
     return {
       ...summary,
       ...details,
@@ -352,7 +357,7 @@ export class RunHandle {
 }
 
 function objectOf(payload: Uint8Array | null, field: string): JsonObject {
-  return payload === null ? {} : (decodeLeniently(payload, field) as JsonObject);
+  return payload === null ? {} : (decodeForDisplay(payload, field) as JsonObject);
 }
 
 /** The service and run from which a stream is read. */

@@ -159,6 +159,8 @@ export type ScheduleOf<W> = Schedule<RunOf<W>, InputOf<W>>;
 /** One page of schedules. */
 export interface SchedulePage {
   readonly schedules: readonly ScheduleDescription[];
+  /** Ids of the page's schedules that cannot be described, because their own runs are blocked. Absent if there are none. */
+  readonly blocked?: readonly string[] | undefined;
   /** Pass it as `cursor` for the next page; null on the last one. */
   readonly nextCursor: string | null;
 }

@@ -6,7 +6,7 @@ import { Console } from "node:console";
 import { isAbsolute, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NonDeterminismError, NonDurableAwaitError } from "../errors/index.ts";
-import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { isBuiltIn } from "../model/base/names.ts";
 import { checkStart, feedHistory, openReplay } from "../testing/replay-history.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { ReplayedRun } from "../workflow/execution/ended-runs.ts";
@@ -75,7 +75,7 @@ export async function* replayAll(
 ): AsyncGenerator<ReplayResult> {
   for await (const run of runs) {
     const { workflowId, workflowName, workflowVersion } = checkStart(run.events);
-    if (workflowName === SCHEDULE_WORKFLOW || workflowName === COMMAND_NAME) continue;
+    if (isBuiltIn(workflowName)) continue;
     if (skipUnknown && registry.newest(workflowName) === undefined) continue;
     const { runNumber, file } = run;
     const name = { workflowId, runNumber, workflowName, workflowVersion, ...(file && { file }) };

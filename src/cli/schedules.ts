@@ -39,11 +39,14 @@ export async function listSchedules(flags: ScheduleFlags): Promise<void> {
   }
   const screen = new Screen();
   await screen.show(async () => {
-    const { schedules, now } = await find(client);
-    if (flags.json) return { lines: jsonLines(schedules) };
-    if (schedules.length === 0) return { lines: [], notes: ["No schedules found."] };
+    const { schedules, blocked, now } = await find(client);
+    const notes = blocked.map((id) =>
+      oneLine(`${id} is blocked; see raftwork describe schedule:${id}`),
+    );
+    if (flags.json) return { lines: jsonLines(schedules), notes };
+    if (schedules.length + notes.length === 0) return { lines: [], notes: ["No schedules found."] };
     const rows = schedules.map((schedule) => rowOf(schedule, now));
-    return { lines: tableLines(HEADINGS, rows, screen) };
+    return { lines: tableLines(HEADINGS, rows, screen), notes };
   }, flags.watch);
 }
 
@@ -100,14 +103,20 @@ export async function changeSchedule(
 
 async function find(
   client: ApiClient,
-): Promise<{ readonly schedules: readonly ScheduleAnswer[]; readonly now: number }> {
+): Promise<{
+  readonly schedules: readonly ScheduleAnswer[];
+  readonly blocked: readonly string[];
+  readonly now: number;
+}> {
+  const blocked: string[] = [];
   const schedules: ScheduleAnswer[] = [];
   let cursor: string | undefined;
   for (;;) {
     const query = { limit: PAGE, cursor };
     const page = await client.request<SchedulesAnswer>("/schedules", { query });
     schedules.push(...page.schedules);
-    if (page.nextCursor === null) return { schedules, now: page.asOf.time };
+    blocked.push(...(page.blocked ?? []));
+    if (page.nextCursor === null) return { schedules, blocked, now: page.asOf.time };
     cursor = page.nextCursor;
   }
 }

@@ -5,6 +5,7 @@ import type { CommandHandler } from "../api/node-commands.ts";
 import { describeValue } from "../api/options.ts";
 import { CommandNotHandledError, InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
+import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 
 /** How long a node that has just opened gets to register a handler, in ms. Its program may have other things to initialize first. */
@@ -61,9 +62,16 @@ export class CommandHandlers {
    * Runs a command's handler as the function of a step. First waits for a handler that has timed out but is still running, so that its
    * effects cannot follow those of a newer command.
    * @throws {CommandNotHandledError}
+   * @throws {TypeNotRegisteredError}
    */
   async execute(input: CommandInput, step: StepContext): Promise<unknown> {
-    const { command, params, senderNodeId = null } = input;
+    const { command, senderNodeId = null } = input;
+    // The run of the commands leaves instances in their encoded form.
+    const field = "params";
+    const params = decodePayload(
+      encodePayload(input.params, { field, limitBytes: Infinity }),
+      field,
+    );
     const { abortSignal, nodeId } = step;
     while (this.#running !== null) await unlessAborted(this.#running, abortSignal);
     const handler =

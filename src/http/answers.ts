@@ -562,6 +562,8 @@ export interface ScheduleAnswer extends Omit<ScheduleDescription, "input"> {
 export interface SchedulesAnswer {
   readonly asOf: AsOf;
   readonly schedules: readonly ScheduleAnswer[];
+  /** Ids of the schedules that are left out, because their own runs are blocked. */
+  readonly blocked?: readonly string[] | undefined;
   /** Cursor of the next page; null when there are no more. */
   readonly nextCursor: string | null;
 }

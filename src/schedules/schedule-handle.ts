@@ -17,6 +17,7 @@ import { withValidated } from "../api/standard-schema.ts";
 import type { NewestWorkflows } from "../api/start-request.ts";
 import {
   InvalidArgumentError,
+  QueryFailedError,
   RunEndedError,
   ScheduleNotFoundError,
   UpdateFailedError,
@@ -114,12 +115,15 @@ export async function listSchedules(
 ): Promise<SchedulePage> {
   const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
   const { runs, nextCursor } = await client.listRuns(filter, page);
+  const blocked: string[] = [];
   const describe = (run: { workflowId: string }): Promise<ScheduleDescription | null> => {
     const handle = new ScheduleHandle(client, run.workflowId.slice(scheduleRunId("").length), null);
     return handle.describeRunning({ consistency: page?.consistency }).catch((error: unknown) => {
       // It has been deleted meanwhile.
       if (error instanceof ScheduleNotFoundError) return null;
-      throw error;
+      if (!(error instanceof QueryFailedError)) throw error;
+      blocked.push(handle.scheduleId);
+      return null;
     });
   };
   // Describing a schedule replays its run. With `pause`, other work runs after every few.
@@ -130,7 +134,11 @@ export async function listSchedules(
     found.push(...(await Promise.all(next.map(describe))));
     await pause?.();
   }
-  return { schedules: found.filter((one) => one !== null), nextCursor };
+  return {
+    schedules: found.filter((one) => one !== null),
+    ...(blocked.length > 0 && { blocked }),
+    nextCursor,
+  };
 }
 
 /** The untyped implementation of the handle that `schedule` and `getSchedule` return. */

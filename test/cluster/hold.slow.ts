@@ -5,7 +5,11 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { query, update } from "../../src/api/messages.ts";
 import { defineQueue } from "../../src/api/queue.ts";
 import { RETENTION } from "../../src/model/base/limits.ts";
-import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
+import {
+  COMMAND_LEVEL,
+  COMMAND_LEVELS,
+  FIELD_LEVELS,
+} from "../../src/model/commands/command-levels.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { hold } from "../support/hold.ts";

@@ -1,5 +1,5 @@
 /** Goal: `forEachRun` visits each run once, a few at a time, and reports the outcomes. Method: test runtimes on virtual time. */
-import { defineWorkflow, InvalidArgumentError } from "raftwork";
+import { defineWorkflow, InvalidArgumentError, type RunFilter } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 
@@ -99,4 +99,19 @@ test("an aborted call visits no further run", async () => {
   });
   await expect(call).rejects.toThrow("enough");
   expect((await runtime.listRuns({ status: "running" })).runs).toHaveLength(15);
+});
+
+test("built-in runs are left out, unless the filter names their workflow", async () => {
+  await using runtime = await openWith(1);
+  await runtime.schedule(waits, { scheduleId: "s", every: "1d", input: 1 });
+  runtime.registerCommandHandler("ping", () => "pong");
+  await runtime.broadcastCommand({ command: "ping" });
+  const idsOf = async (filter: RunFilter): Promise<string[]> => {
+    const ids: string[] = [];
+    await runtime.forEachRun(filter, (_run, { workflowId }) => ids.push(workflowId));
+    return ids;
+  };
+  expect(await idsOf({})).toEqual(["w-0"]);
+  expect(await idsOf({ workflowId: { prefix: "s" } })).toEqual([]);
+  expect(await idsOf({ workflowName: "raftwork:command" })).toEqual(["raftwork:command"]);
 });

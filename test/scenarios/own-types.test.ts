@@ -2,9 +2,10 @@
  * Goal: an instance of a registered class passes through every kind of value, and a node without the
  * type blocks the run wherever the instance arrives. Method: one node and three, in every mode.
  */
-import { defineGraph, defineWorkflow, type WorkflowContext } from "raftwork";
+import { defineGraph, defineWorkflow, registerType, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { EncodedInstance } from "../../src/model/values/value-types.ts";
 import { forgetTypes, Money, registerMoney } from "../support/money.ts";
 import { errorOf } from "../support/promises.ts";
 import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
@@ -159,6 +160,52 @@ describe("a node without the type", () => {
     registerMoney();
     await run.retry();
     expect(await update.result()).toBe(5);
+  });
+
+  test("fails only the command that has an instance", async () => {
+    await using runtime = await TestRuntime.open({ workflows: [] });
+    runtime.registerCommandHandler("add", (sum: Money) => sum.plus(1));
+    runtime.registerCommandHandler("ping", () => "pong");
+    const send = (command: string, params?: Money) => runtime.broadcastCommand({ command, params });
+    expect(centsOf((await send("add", new Money(1)))[0]?.result)).toBe(2);
+    forgetTypes();
+    // What a client that has the type sends.
+    const params = new EncodedInstance({ "raftwork:type": "Money", value: 1n }) as never;
+    expect(await send("add", params)).toMatchObject([
+      { error: { code: "ERR_TYPE_NOT_REGISTERED" } },
+    ]);
+    expect(await send("ping")).toMatchObject([{ result: "pong" }]);
+    // What another node that has the type returns.
+    runtime.registerCommandHandler("price", () => params);
+    expect((await errorOf(send("price"))).code).toBe("ERR_TYPE_NOT_REGISTERED");
+    expect(await send("ping")).toMatchObject([{ result: "pong" }]);
+  });
+
+  test("lists the other schedules", async () => {
+    await using runtime = await TestRuntime.open({ workflows: [addOne] });
+    await runtime.schedule(addOne, { scheduleId: "typed", every: "1d", input: new Money(1) });
+    await runtime.schedule("addOne", { scheduleId: "plain", every: "1d" });
+    forgetTypes();
+    await runtime.restart();
+    expect(await runtime.listSchedules()).toMatchObject({
+      schedules: [{ scheduleId: "plain" }],
+      blocked: ["typed"],
+    });
+  });
+
+  test("describes a run with the encoded form if `decode` throws", async () => {
+    await using runtime = await TestRuntime.open({ workflows: [five] });
+    const run = await runtime.startWorkflow(five, undefined, { memo: { m: new Money(7) } });
+    await run.waitForCompletion();
+    forgetTypes();
+    const decode = (): Money => {
+      throw new Error("old format");
+    };
+    registerType({ name: "Money", is: (value) => value instanceof Money, encode: centsOf, decode });
+    expect((await run.describe()).memo).toEqual({ m: { "raftwork:type": "Money", value: 7n } });
+    const values: unknown[] = [];
+    for await (const { value } of run.history()) values.push(value);
+    expect(values.at(-1)).toEqual({ "raftwork:type": "Money", value: 5n });
   });
 
   test("describes a run with the encoded form, and refuses to return its result", async () => {

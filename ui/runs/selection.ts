@@ -1,6 +1,7 @@
 /** Selected runs, and bulk actions on them. */
 import { computed, signal } from "@preact/signals";
 import type { RunRow } from "../../src/http/answers.ts";
+import { isBuiltIn } from "../../src/model/base/names.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { allows, type RunAction } from "./allowed.ts";
 import { rowKey } from "./feed.ts";
@@ -86,7 +87,9 @@ function updateSelection(edit: (all: Map<string, RunRow>) => void): void {
 
 /** Returns the selected runs to which an action applies. */
 export function applicableRuns(action: RunAction): RunRow[] {
-  return [...selected.value.values()].filter((row) => allows(row, action));
+  return [...selected.value.values()].filter(
+    (row) => allows(row, action) && (action === "retry" || !isBuiltIn(row.workflowName)),
+  );
 }
 
 /** Performs an action on all selected runs to which it applies. Runs for which it succeeds are deselected. */

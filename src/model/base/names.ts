@@ -21,6 +21,11 @@ export const COMMAND_NAME = "raftwork:command";
 
 /** Name of the built-in schedule workflow. Listings omit its runs unless they are requested. */
 export const SCHEDULE_WORKFLOW = "raftwork:schedule";
+/** True for the workflows that every node has, and that users do not start. */
+export function isBuiltIn(workflowName: string): boolean {
+  return workflowName === COMMAND_NAME || workflowName === SCHEDULE_WORKFLOW;
+}
+
 /** Prefix of the workflow ids of schedule runs. */
 export const SCHEDULE_RUN_PREFIX = "schedule:";
 /** Name of the signal that switches a schedule to rules 2, and of the attribute that its run has afterwards. */

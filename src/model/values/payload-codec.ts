@@ -156,7 +156,7 @@ function plainCopyOf(value: unknown, { limitBytes }: PayloadOptions): unknown {
 export function decodePayload(
   bytes: Uint8Array,
   field: string,
-  revive: Reviver = reviveInstance,
+  revive: Reviver = defaultReviver,
 ): unknown {
   const format = bytes[0];
   if (format !== FORMAT_PLAIN && format !== FORMAT_RICH) {
@@ -181,6 +181,19 @@ type Reviver = (parts: TypeParts) => unknown;
 
 /** The reviver of the payload that is being decoded. superjson passes no argument on. */
 let reviver: Reviver = reviveInstance;
+
+let defaultReviver: Reviver = reviveInstance;
+
+/** Calls `work`, in which `decodePayload` leaves all instances in their encoded form. */
+export function withoutTypes<T>(work: () => T): T {
+  const outer = defaultReviver;
+  defaultReviver = (parts) => new EncodedInstance(parts);
+  try {
+    return work();
+  } finally {
+    defaultReviver = outer;
+  }
+}
 
 function richValueOf(text: string, revive: Reviver): unknown {
   const outer = reviver;
@@ -210,6 +223,15 @@ export function decodeLeniently(bytes: Uint8Array, field: string): unknown {
     );
     missingTypes.set(Object(value) as object, error);
     return value;
+  }
+}
+
+/** Decodes a stored payload for display. If a type's `decode` throws, the instances stay in their encoded form. */
+export function decodeForDisplay(bytes: Uint8Array, field: string): unknown {
+  try {
+    return decodeLeniently(bytes, field);
+  } catch {
+    return decodeWithoutTypes(bytes, field);
   }
 }
 

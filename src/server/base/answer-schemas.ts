@@ -480,6 +480,7 @@ export const scheduleAnswer: v.GenericSchema<ScheduleAnswer> = v.object({
 export const schedulesAnswer: v.GenericSchema<SchedulesAnswer> = v.object({
   asOf,
   schedules: v.array(scheduleAnswer),
+  blocked: v.optional(v.array(v.string())),
   nextCursor: nullableText,
 });
 

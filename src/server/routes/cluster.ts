@@ -1,6 +1,5 @@
 /** Cluster routes: read the members and their workflows, remove members, transfer leadership, and end a hold. */
 import * as v from "valibot";
-import { COMMAND_NAME } from "../../commands/command-run.ts";
 import type {
   ClusterAnswer,
   LeaveBody,
@@ -10,7 +9,7 @@ import type {
   WorkflowAnswer,
   WorkflowVersionAnswer,
 } from "../../http/answers.ts";
-import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import { isBuiltIn } from "../../model/base/names.ts";
 import type { Duration } from "../../util/duration.ts";
 import { quorumText } from "../../view/cluster.ts";
 import { heldHandlers } from "../../workflow/calls/delete-calls.ts";
@@ -20,9 +19,6 @@ import type { ServedNode } from "../base/served-node.ts";
 import type { EndedCounts } from "../stats/ended-counts.ts";
 import type { WorkflowFigures } from "../stats/workflow-figures.ts";
 import { type Route, route } from "./route.ts";
-
-/** Built-in workflows. Every node has them, and users do not start them directly. */
-const BUILT_IN: ReadonlySet<string> = new Set([COMMAND_NAME, SCHEDULE_WORKFLOW]);
 
 /** Routes that read the cluster. */
 export const clusterReads: readonly Route[] = [
@@ -105,12 +101,12 @@ function workflowsOf(
   ];
   for (const { at, workflows } of published) {
     for (const { name, versions } of workflows) {
-      if (BUILT_IN.has(name)) continue;
+      if (isBuiltIn(name)) continue;
       for (const version of versions) versionOf(name, version).nodeIds.add(at);
     }
   }
   for (const { name, version, runs } of group.workflowsInUse()) {
-    if (!BUILT_IN.has(name)) versionOf(name, version).activeRuns = runs;
+    if (!isBuiltIn(name)) versionOf(name, version).activeRuns = runs;
   }
   return [...found.keys()].toSorted().map((name) => {
     const versions = [...(found.get(name) ?? [])]

@@ -38,7 +38,7 @@ export const scheduleRoutes: readonly Route[] = [
     answers: { 200: schedulesAnswer },
     handle: async ({ node, query, view }) => {
       const { status, ...page } = query;
-      const { schedules, nextCursor } = await listSchedules(node.runtime, page, () => node.pause());
+      const { schedules, ...rest } = await listSchedules(node.runtime, page, () => node.pause());
       const shown = schedules.map((schedule) => answerOf(schedule, view));
       for (const [at, schedule] of status ? shown.entries() : []) {
         const recentRuns = await node.core.group.calls.readMachine(
@@ -51,7 +51,7 @@ export const scheduleRoutes: readonly Route[] = [
         );
         shown[at] = { ...schedule, recentRuns };
       }
-      return { status: 200, body: { asOf: node.asOf(), schedules: shown, nextCursor } };
+      return { status: 200, body: { asOf: node.asOf(), schedules: shown, ...rest } };
     },
   }),
   route({

@@ -9,12 +9,15 @@
  * the history; the function changes nothing outside of its turns (except with `nonDurableAwait: "warn"`); once the executor is dropped,
  * its function has no effect.
  */
+
 import { ContextMisuseError, SagaFailedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
+import { COMMAND_NAME } from "../../model/base/names.ts";
 import type { Command } from "../../model/commands/command.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { withoutTypes } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
 import { CheckpointQueue, Delivery } from "./checkpoint-queue.ts";
@@ -338,7 +341,9 @@ export class RunExecutor implements TurnTaker {
     if (this.#patches?.answerBefore(event) === true) return;
     if (event === undefined) {
       if (!this.#hasAllEvents || !this.patches.takeOldBranch()) this.#state = "idle";
-    } else this.#delivery.deliver(event);
+    } else if (this.#passesValuesOn)
+      withoutTypes(this.#delivery.deliver.bind(this.#delivery, event));
+    else this.#delivery.deliver(event);
   }
 
   /** Called when the turn has drained: evaluates conditions and reports new operations to the owner. */
@@ -545,7 +550,7 @@ export class RunExecutor implements TurnTaker {
   /** Decodes committed bytes for the function. If this node cannot, the run is blocked and the promise never settles. */
   decode<T>(decode: () => unknown): Promise<T> {
     try {
-      return Promise.resolve(decode() as T);
+      return Promise.resolve((this.#passesValuesOn ? withoutTypes(decode) : decode()) as T);
     } catch (error) {
       this.block(toError(error));
       return NEVER;
@@ -584,6 +589,11 @@ export class RunExecutor implements TurnTaker {
   }
 
   // ---- private
+
+  /** True for the run of all commands, which one value of a type that this node lacks must not block. */
+  get #passesValuesOn(): boolean {
+    return this.run.workflowName === COMMAND_NAME;
+  }
 
   get #halted(): boolean {
     return this.#state === "blocked" || this.#state === "closed" || this.#state === "dropped";

@@ -7,7 +7,7 @@
  */
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
-import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
+import { isBuiltIn } from "../../model/base/names.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import { isThenable } from "../../util/thenable.ts";
@@ -197,7 +197,7 @@ export class Tracing {
   ): { readonly span: Otel.Span; readonly trace: string | undefined } | undefined {
     // These runs serve many callers for a long time, so they belong to no caller's trace.
     const { workflowName } = run;
-    if (workflowName === SCHEDULE_WORKFLOW || workflowName === COMMAND_NAME) return undefined;
+    if (isBuiltIn(workflowName)) return undefined;
     const { trace, SpanKind, ROOT_CONTEXT } = this.#api;
     const linked = trace.getSpanContext(this.#load(link));
     const options = {
