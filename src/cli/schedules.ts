@@ -101,9 +101,7 @@ export async function changeSchedule(
   else writeLines([`${oneLine(scheduleId)}  ${DONE[what]}`]);
 }
 
-async function find(
-  client: ApiClient,
-): Promise<{
+async function find(client: ApiClient): Promise<{
   readonly schedules: readonly ScheduleAnswer[];
   readonly blocked: readonly string[];
   readonly now: number;

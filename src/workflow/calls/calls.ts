@@ -30,7 +30,6 @@ import type {
 } from "../../api/service.ts";
 import {
   NoQuorumError,
-  PromiseNotFoundError,
   UpdateNotFoundError,
   WaitTimeoutError,
   WorkflowNotFoundError,
@@ -60,11 +59,6 @@ import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
-import {
-  isPromiseRetained,
-  type NamedPromise,
-  parsePromiseId,
-} from "../execution/context/promises.ts";
 import {
   firstSignal,
   firstUpdate,
@@ -103,6 +97,7 @@ import {
   previewFork,
 } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
+import { type PromiseCallOptions, settlePromise } from "./promise-calls.ts";
 import {
   acceptCall,
   type CallDependencies,
@@ -703,56 +698,6 @@ async function startOrJoin(
       throw error;
     }
   }
-}
-
-interface PromiseCallOptions {
-  readonly scheduler: Scheduler;
-  readonly applyLoop: ApplyLoop;
-  readonly ids: IdSource;
-  /** Resolves when everything acknowledged before is applied here. */
-  readonly caughtUp: () => Promise<void>;
-  /** Applies the promise's schema. */
-  readonly check: (promise: NamedPromise, outcome: Outcome) => Promise<Outcome>;
-  readonly callRun: (
-    command: CallCommand,
-    called: Omit<CallOfRun, "limits">,
-    bounds: CallBounds,
-  ) => Promise<void>;
-}
-
-/**
- * Settles a promise.
- * @throws {InvalidArgumentError}
- * @throws {PromiseNotFoundError}
- * @throws {PromiseSettledError}
- * @throws {RunEndedError}
- * @throws {ValidationError}
- */
-async function settlePromise(
-  { promiseId, outcome: sent }: { readonly promiseId: string; readonly outcome: Outcome },
-  bounds: CallBounds,
-  { scheduler, applyLoop, ids, caughtUp, check, callRun }: PromiseCallOptions,
-): Promise<void> {
-  const promise = parsePromiseId(promiseId, "the id of the promise");
-  const from = scheduler.now();
-  // This node may not know the run yet.
-  if (!isPromiseRetained(promise, applyLoop.overlay)) await caughtUp();
-  if (!isPromiseRetained(promise, applyLoop.overlay)) throw new PromiseNotFoundError();
-  const { key, workflowId, runNumber } = promise;
-  const target = { workflowId, runNumber };
-  const requestId = bounds.requestId ?? ids.id16();
-  const request = { type: "PromiseSettled", ...target, requestId } as const;
-  // A repeat gets its first answer, whatever has become of the run.
-  const unlessRepeated = (error: unknown): Outcome => {
-    if (applyLoop.machine.requestResult(request) === undefined) throw error;
-    return sent;
-  };
-  const outcome = promise.hasSchema ? await check(promise, sent).catch(unlessRepeated) : sent;
-  await callRun(
-    { ...request, key, outcome },
-    { name: `settlement of ${key}`, target, needsRunning: true, promiseKey: key },
-    { ...bounds, timeoutMs: bounds.timeoutMs - (scheduler.now() - from) },
-  );
 }
 
 /** Maximum number of keys in a queue's description. */
