@@ -16,6 +16,7 @@ import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import type { HistoryLimits, Retention } from "../model/base/limits.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
@@ -375,6 +376,9 @@ export class NodeCore {
     const { scheduler, logger, execution } = options;
     const host = this.#host;
     const names = { nodeId: this.nodeId, group: ONLY_GROUP };
+    const isStored = ({ workflowId, runNumber }: RunName): boolean =>
+      this.#group?.reader.findRun(workflowId, runNumber) !== undefined;
+    const joining = { nodeId: this.nodeId, isStored };
     this.commands.opened(scheduler);
     this.#group = await WorkflowGroup.open({
       ...options,
@@ -397,7 +401,7 @@ export class NodeCore {
         hydrationsMax: HYDRATIONS_MAX,
         keyedEventsMax: KEYED_EVENTS_MAX,
       },
-      listener: nodeListener({ events: this.events, host }),
+      listener: nodeListener({ events: this.events, host, joining: host.link === null ? undefined : joining }),
       inFlightBytesMax: host.limits.inFlightBytesMax,
       onFatal: (error) => {
         host.fail(error);

@@ -14,6 +14,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunEndedEffect } from "../machine/effects.ts";
 import { type Member, type Members, NO_MEMBERS } from "../model/commands/members.ts";
 import { errorOf } from "../model/failure.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import { decodePayload } from "../model/values/payload-codec.ts";
 import { detached } from "../util/async-context.ts";
 import type { Logger } from "../util/logger.ts";
@@ -60,52 +61,103 @@ const END_EVENTS = [
 interface NodeListenerOptions {
   readonly events: EventHub<RuntimeEvents>;
   readonly host: Pick<RaftHost, "membersChanged" | "leaderChanged" | "released">;
+  /** Undefined for a standalone node, which joins no cluster. */
+  readonly joining?: JoiningNode | undefined;
+}
+
+interface JoiningNode {
+  readonly nodeId: string;
+  readonly isStored: (run: RunName) => boolean;
+}
+
+/** Delays the events of runs until a new node has applied its own joining, because only then it knows which runs have been deleted. */
+class RunEvents {
+  readonly #hub: EventHub<RuntimeEvents>;
+  readonly #node: JoiningNode | undefined;
+  /** Null once this node is a member. */
+  #delayed: { name: keyof RuntimeEvents; event: RunName & { result?: unknown; value?: unknown } }[] | null;
+
+  constructor(hub: EventHub<RuntimeEvents>, node: JoiningNode | undefined) {
+    this.#hub = hub;
+    this.#node = node;
+    this.#delayed = node === undefined ? null : [];
+  }
+
+  has(name: keyof RuntimeEvents): boolean {
+    return this.#hub.has(name);
+  }
+
+  emit<K extends keyof RuntimeEvents>(name: K, event: RuntimeEvents[K] & RunName): void {
+    if (this.#delayed === null) this.#hub.emit(name, event);
+    else this.#delayed.push({ name, event });
+  }
+
+  /** Emits the delayed events if this node is among the members. */
+  membersKnown({ members }: Members): void {
+    const [delayed, node] = [this.#delayed, this.#node];
+    if (delayed === null || node === undefined || !members.some(({ nodeId }) => nodeId === node.nodeId)) return;
+    this.#delayed = null;
+    // A later run may have the number of a deleted one.
+    const later = new Set<string>();
+    for (const { name, event } of delayed.toReversed()) {
+      const key = `${event.runNumber} ${event.workflowId}`;
+      if (later.has(key) || !node.isStored(event)) {
+        delete event.result;
+        delete event.value;
+      }
+      if (name === "workflowStarted") later.add(key);
+    }
+    for (const { name, event } of delayed) this.#hub.emit(name, event);
+  }
 }
 
 /** Returns the listener for a node's group. Expensive events are built only if they have a listener. */
-export function nodeListener({ events, host }: NodeListenerOptions): GroupListener {
+export function nodeListener({ events, host, joining }: NodeListenerOptions): GroupListener {
+  const runs = new RunEvents(events, joining);
   let known = NO_MEMBERS;
   const hasListener = (name: keyof RuntimeEvents): boolean => events.has(name);
   let leader: string | null = null;
   return {
     runStarted: ({ workflowId, runNumber, workflowName }) => {
-      events.emit("workflowStarted", { workflowId, runNumber, workflowName });
+      runs.emit("workflowStarted", { workflowId, runNumber, workflowName });
     },
     checkpointSet: ({ workflowId, runNumber }, key, outcome) => {
       if (!events.has("checkpointSet")) return;
       const event = { workflowId, runNumber, key };
       if (outcome.type === "value") defineLazy(event, "value", outcome.payload);
-      events.emit("checkpointSet", event);
+      runs.emit("checkpointSet", event);
     },
     stepFailed: ({ workflowId, runNumber, workflowName }, { key, failure, retryDelayMs }) => {
       // A step that is stopped between attempts has its cancellation as its outcome.
       const isStopped = retryDelayMs === null && failure.code === "ERR_CANCELLED";
       if (isStopped || !events.has("stepFailed")) return;
       const error = errorOf(failure);
-      events.emit("stepFailed", { workflowId, runNumber, workflowName, key, error, retryDelayMs });
+      runs.emit("stepFailed", { workflowId, runNumber, workflowName, key, error, retryDelayMs });
     },
     runEnded: (ended, reader) => {
-      if (END_EVENTS.some(hasListener)) emitRunEnd(events, ended, reader.waitMsAtEnd(ended));
+      if (END_EVENTS.some(hasListener)) emitRunEnd(runs, ended, reader.waitMsAtEnd(ended));
     },
     runBlocked: ({ workflowId, runNumber }, error) => {
       events.emit("runBlocked", { workflowId, runNumber, error });
     },
     runPaused: ({ workflowId, runNumber, workflowName }, reason) => {
-      events.emit("workflowPaused", { workflowId, runNumber, workflowName, reason });
+      runs.emit("workflowPaused", { workflowId, runNumber, workflowName, reason });
     },
     runResumed: ({ workflowId, runNumber, workflowName }) => {
-      events.emit("workflowResumed", { workflowId, runNumber, workflowName });
+      runs.emit("workflowResumed", { workflowId, runNumber, workflowName });
     },
     determinismMismatch: ({ workflowId, runNumber }, mismatch) => {
       events.emit("determinismMismatch", { workflowId, runNumber, ...mismatch });
     },
     membersLoaded: (members) => {
       known = members;
+      runs.membersKnown(members);
     },
     membersChanged: (members) => {
       const before = known;
       known = members;
       host.membersChanged(members);
+      runs.membersKnown(members);
       for (const one of added(before, members)) events.emit("nodeJoined", memberEvent(one));
       for (const one of added(members, before)) events.emit("nodeLeft", memberEvent(one));
     },
@@ -130,7 +182,7 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
 }
 
 function emitRunEnd(
-  events: EventHub<RuntimeEvents>,
+  events: RunEvents,
   { run, status, event }: RunEndedEffect,
   waitMs: number,
 ): void {
