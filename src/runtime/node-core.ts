@@ -16,9 +16,9 @@ import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import type { HistoryLimits, Retention } from "../model/base/limits.ts";
-import type { RunName } from "../model/state/state-keys.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
+import type { RunName } from "../model/state/state-keys.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
@@ -401,7 +401,11 @@ export class NodeCore {
         hydrationsMax: HYDRATIONS_MAX,
         keyedEventsMax: KEYED_EVENTS_MAX,
       },
-      listener: nodeListener({ events: this.events, host, joining: host.link === null ? undefined : joining }),
+      listener: nodeListener({
+        events: this.events,
+        host,
+        joining: host.link === null ? undefined : joining,
+      }),
       inFlightBytesMax: host.limits.inFlightBytesMax,
       onFatal: (error) => {
         host.fail(error);

@@ -75,7 +75,9 @@ class RunEvents {
   readonly #hub: EventHub<RuntimeEvents>;
   readonly #node: JoiningNode | undefined;
   /** Null once this node is a member. */
-  #delayed: { name: keyof RuntimeEvents; event: RunName & { result?: unknown; value?: unknown } }[] | null;
+  #delayed:
+    | { name: keyof RuntimeEvents; event: RuntimeEvents[keyof RuntimeEvents] & RunName }[]
+    | null;
 
   constructor(hub: EventHub<RuntimeEvents>, node: JoiningNode | undefined) {
     this.#hub = hub;
@@ -95,15 +97,19 @@ class RunEvents {
   /** Emits the delayed events if this node is among the members. */
   membersKnown({ members }: Members): void {
     const [delayed, node] = [this.#delayed, this.#node];
-    if (delayed === null || node === undefined || !members.some(({ nodeId }) => nodeId === node.nodeId)) return;
+    if (
+      delayed === null ||
+      node === undefined ||
+      !members.some(({ nodeId }) => nodeId === node.nodeId)
+    )
+      return;
     this.#delayed = null;
     // A later run may have the number of a deleted one.
     const later = new Set<string>();
     for (const { name, event } of delayed.toReversed()) {
       const key = `${event.runNumber} ${event.workflowId}`;
       if (later.has(key) || !node.isStored(event)) {
-        delete event.result;
-        delete event.value;
+        for (const field of ["result", "value"]) Reflect.deleteProperty(event, field);
       }
       if (name === "workflowStarted") later.add(key);
     }

@@ -21,7 +21,8 @@ test("a new node emits the events of the log without the values of deleted runs"
   });
   onTestFinished(() => cluster.close());
   const node = cluster.node("n1");
-  const run = (workflowId: string, text: string) => cluster.wait(node.runWorkflow(echo, text, { workflowId }));
+  const run = (workflowId: string, text: string) =>
+    cluster.wait(node.runWorkflow(echo, text, { workflowId }));
   for (const id of ["deleted", "reused"]) {
     await run(id, "secret");
     await cluster.wait(node.getRun(id).delete());
@@ -29,5 +30,12 @@ test("a new node emits the events of the log without the values of deleted runs"
   await run("reused", "kept");
   await cluster.wait(cluster.start("n2", { initialNodes: [], join: ["n1"] }));
   await cluster.until(() => seen.length === 6);
-  expect(seen).toEqual([undefined, ["deleted", undefined], undefined, ["reused", undefined], "kept", ["reused", "kept"]]);
+  expect(seen).toEqual([
+    undefined,
+    ["deleted", undefined],
+    undefined,
+    ["reused", undefined],
+    "kept",
+    ["reused", "kept"],
+  ]);
 });

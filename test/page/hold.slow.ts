@@ -73,3 +73,22 @@ test("the log, health, metrics and `cluster info` report the hold until `cluster
   });
   expect(await cluster("release")).toEqual({ stdout: "the cluster is not held\n", stderr: "" });
 });
+
+test("`cluster handlers` lists and drops onFailure workflows, and `cluster release` counts the rest", async () => {
+  const refund = defineWorkflow({ name: "refund", version: 1 }, async () => {});
+  const order = defineWorkflow({ name: "order", version: 1, onFailure: refund }, async () => {});
+  await using served = await openServed([order, refund], {}, undefined, holdDirectory);
+  const cluster = (...words: string[]): Promise<{ stdout: string; stderr: string }> =>
+    promisify(execFile)(process.execPath, [CLI, "cluster", ...words, "--url", served.server.url]);
+  const terminate = async (workflowId: string): Promise<void> =>
+    (await served.runtime.startWorkflow(order, undefined, { workflowId })).terminate();
+  for (const id of ["a", "b", "c"]) await terminate(id);
+  expect((await cluster("handlers", "--drop", "a")).stdout).toBe("1 dropped\n");
+  expect((await cluster("handlers")).stdout).toBe("b  run 1  refund\nc  run 1  refund\n");
+  expect((await cluster("handlers", "--drop-all")).stdout).toBe("2 dropped\n");
+  await terminate("d");
+  expect(await cluster("release")).toEqual({
+    stdout: "cluster released; onFailure workflows that start: 1\n",
+    stderr: expect.stringContaining("starts the onFailure workflow of 1 ended run"),
+  });
+});

@@ -22,19 +22,22 @@ const PAUSE_MS = 5000;
 
 interface Loaded {
   readonly schedules: readonly ScheduleAnswer[];
+  readonly blocked: readonly string[];
   readonly hasMore: boolean;
 }
 
 async function load(): Promise<Loaded> {
   const schedules: ScheduleAnswer[] = [];
+  const blocked: string[] = [];
   let cursor: string | null = null;
   do {
     const page: SchedulesAnswer = await read("/schedules", { limit: PAGE, cursor, status: true });
     schedules.push(...page.schedules);
+    blocked.push(...(page.blocked ?? []));
     cursor = page.nextCursor;
   } while (cursor !== null && schedules.length < LOADED_MAX);
   schedules.sort((one, other) => one.scheduleId.localeCompare(other.scheduleId));
-  return { schedules, hasMore: cursor !== null };
+  return { schedules, blocked, hasMore: cursor !== null };
 }
 
 /** Shows all schedules. */
@@ -45,7 +48,12 @@ export function SchedulesPage() {
     <main class="sheet page">
       <h1>Schedules</h1>
       {loaded === null && <Loading />}
-      {loaded?.schedules.length === 0 && (
+      {loaded?.blocked.map((id) => (
+        <p key={id} class="problem" role="alert">
+          {id} is blocked; see its run <code>schedule:{id}</code>.
+        </p>
+      ))}
+      {loaded?.schedules.length === 0 && loaded.blocked.length === 0 && (
         <p class="empty">
           There are no schedules. Use <code>runtime.schedule</code> to start runs at set times.
         </p>

@@ -7,7 +7,7 @@
  */
 import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
-import { isBuiltIn } from "../../model/base/names.ts";
+import { isBuiltIn, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import { isThenable } from "../../util/thenable.ts";
