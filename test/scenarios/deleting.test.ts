@@ -67,17 +67,18 @@ function openShop() {
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
   test("deleting with children takes a child's fork under another id, but not the run's own", async () => {
     const boss = defineWorkflow({ name: "boss", version: 1 }, async (ctx) => {
-      await ctx.runChild(laps, 1, { workflowId: "laps" });
+      await ctx.runChild(laps, 1, { workflowId: `${ctx.workflowId}-laps` });
     });
     await using runtime = await openIn(mode, [boss, laps]);
     await runtime.runWorkflow(boss, undefined, { workflowId: "boss" });
-    const child = runtime.getRun("laps", { runNumber: 1 });
-    await (await child.fork({ workflowId: "laps-copy" })).waitForCompletion();
-    await (await runtime.getRun("boss").fork({ workflowId: "boss-copy" })).waitForCompletion();
+    const child = runtime.getRun("boss-laps", { runNumber: 1 });
+    await (await child.fork({ from: 0, workflowId: "laps-copy" })).waitForCompletion();
+    await (
+      await runtime.getRun("boss").fork({ from: 0, workflowId: "boss-copy" })
+    ).waitForCompletion();
     await runtime.getRun("boss").delete({ children: true });
-    expect((await runtime.listRuns()).runs.map(({ workflowId }) => workflowId)).toEqual([
-      "boss-copy",
-    ]);
+    const left = new Set((await runtime.listRuns()).runs.map(({ workflowId }) => workflowId));
+    expect(left).toEqual(new Set(["boss-copy", "boss-copy-laps"]));
   });
 
   test("delete: a run is gone from every read, and its fork stays whole", async () => {
