@@ -57,25 +57,34 @@ export class UpdateCalls {
   }
 
   /** Settles a call, now or when the result is committed. Returns false if this node knows no such update. */
-  await(update: AwaitedUpdate, call: BoundedCall<Outcome>): boolean {
+  await(update: AwaitedUpdate, call: BoundedCall<Outcome>, isCaughtUp = false): boolean {
     const { applyLoop } = this.#options;
+    const { workflowId } = update;
     const record = applyLoop.machine.updateRequest(update);
     if (record === undefined) return false;
-    const run = { workflowId: update.workflowId, runNumber: record.runNumber };
-    const { answerSeq, heldBy } = record;
-    if (heldBy !== undefined && !applyLoop.machine.findRun(run.workflowId, run.runNumber)) {
+    const { runNumber, answerSeq, heldBy } = record;
+    const run = applyLoop.machine.findRun(workflowId, runNumber);
+    if (run === undefined && heldBy !== undefined) {
       // The run that answered is gone. Its fork has handled the update again, under an id of its own.
-      const fork = applyLoop.machine.findRun(run.workflowId, heldBy);
-      return (
-        fork !== undefined &&
-        this.await({ ...update, requestId: mixed(update.requestId, fork.runId) }, call)
-      );
+      const fork = applyLoop.machine.findRun(workflowId, heldBy);
+      const requestId = fork && mixed(update.requestId, fork.runId);
+      return requestId !== undefined && this.await({ ...update, requestId }, call, isCaughtUp);
     }
-    if (answerSeq !== undefined) {
-      this.#read(run, answerSeq).then(call.resolve.bind(call), call.reject.bind(call));
-    } else if (applyLoop.machine.findRun(run.workflowId, run.runNumber)?.status === "running") {
-      this.#add({ update, call });
-    } else call.reject(endedWithoutResult(update));
+    const isRunning = run?.status === "running";
+    if (!isCaughtUp && !isRunning && (answerSeq === undefined || run?.cancelRequested)) {
+      // The id may be free, and a later run may have accepted it through another node.
+      const again = (): void => {
+        if (!call.isOver && !this.await(update, call, true))
+          call.reject(endedWithoutResult(update));
+      };
+      applyLoop.caughtUp().then(again, again).catch(call.reject.bind(call));
+    } else if (answerSeq !== undefined) {
+      this.#read({ workflowId, runNumber }, answerSeq).then(
+        call.resolve.bind(call),
+        call.reject.bind(call),
+      );
+    } else if (isRunning) this.#add({ update, call });
+    else call.reject(endedWithoutResult(update));
     return true;
   }
 
