@@ -2,6 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { defineWorkflow } from "raftwork";
 import { connect } from "raftwork/client";
 import { expect, onTestFinished, test } from "vitest";
 import { ApiClient } from "../../src/cli/api-client.ts";
@@ -48,4 +49,33 @@ test("a client refuses a released node with advice, and a command falls back to 
   await command.request("/runs", { body: { workflow: "wait", workflowId: "w" } });
   await command.request("/runs/w/terminate", { body: {} });
   expect(await command.request("/runs")).toMatchObject({ runs: [{ status: "terminated" }] });
+});
+
+test("a client sends a start and its update to a node of 19fd193e one after the other", async () => {
+  const release = await buildRelease("19fd193e");
+  const module = join(temporaryDirectory(), "workflows.mjs");
+  await writeFile(
+    module,
+    `import { defineWorkflow } from "${pathToFileURL(join(release, "lib/index.js")).href}";
+    export const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx) => {
+      ctx.onUpdate("echo", { handle: (_scoped, text) => text });
+      await ctx.sleep("1d");
+    });`,
+  );
+  const [port = 0, serverPort] = await freePorts(2);
+  const nodes = await StartedNodes.open();
+  onTestFinished(() => nodes.close());
+  const environment = {
+    RAFTWORK_SERVER_PORT: `${serverPort}`,
+    RAFTWORK_LISTEN_HOST: "127.0.0.1",
+    RAFTWORK_LOG_LEVEL: "silent",
+  };
+  void nodes.start("amber", port, environment, { command: join(release, "lib/cli.js"), module });
+  const url = `http://127.0.0.1:${serverPort}`;
+  await expect.poll(async () => (await fetch(`${url}/ready`)).status, EVENTUALLY).toBe(200);
+
+  await using client = connect({ urls: url, callTimeout: "2m" });
+  const echo = defineWorkflow({ name: "echo", version: 1 }, async () => {});
+  expect(await client.updateWithStart(echo, { workflowId: "e" }, "echo", "hello")).toBe("hello");
+  expect(await client.countNeedsLook()).toMatchObject({ all: 0, messages: 0 });
 });

@@ -96,4 +96,23 @@ describeModes(withQuickCluster(CALL_MODES, "one call"), (mode, test) => {
     const call = runtime.updateWithStart(wallet, { ...ada, ifClosed: "useExisting" }, "topUp", 1);
     expect(await errorOf(call)).toMatchObject({ code: "ERR_RUN_ENDED" });
   });
+
+  test("a start and an update that are too large together are two writes, and start one run", async () => {
+    const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, text: string) => {
+      ctx.onUpdate("length", { handle: (_scoped, more: string) => text.length + more.length });
+      if (text.startsWith("wait")) await ctx.sleep("1d");
+    });
+    await using runtime = await openIn(mode, [echo], { payloadBytesMax: 1024 });
+    const send = (workflowId: string): Promise<unknown> =>
+      runtime.updateWithStart(
+        echo,
+        { workflowId, input: workflowId.padEnd(700) },
+        "length",
+        "x".repeat(700),
+      );
+    expect(await send("waits")).toBe(1400);
+    const late = await send("ends").catch(({ code }: { code: string }) => code);
+    expect([1400, "ERR_RUN_ENDED"]).toContain(late);
+    expect(await runtime.countRuns()).toBe(2);
+  });
 });
