@@ -42,4 +42,38 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
     original: "rulesOf(command.rules).guardsWaitingInput ? activeStart(run, changes) : null",
     replacement: "null as RunStart | null",
   }),
+  mutant("programs: fork is not checked", "a repaired item takes the payment of the next", {
+    file: "src/workflow/execution/fork-memory.ts",
+    original: "this.check?.check() ?? null",
+    replacement: 'null as ReturnType<ForkCheck["check"]>',
+  }),
+  mutant(
+    "programs: blocked fork passes for checked",
+    "the fork of a blocked fork takes the result",
+    {
+      file: "src/workflow/calls/fork-path.ts",
+      original: "Math.max(last, after), 0)",
+      replacement: "Math.max(last, after), place)",
+    },
+  ),
+  mutant("programs: error handling is kept", "the good path gets the result of a step in catch", {
+    file: "src/workflow/calls/fork-plan.ts",
+    original: '(event.afterFailure ?? choices.afterFailure) === "repeat"',
+    replacement: "false",
+  }),
+  mutant("programs: unknown outcome gets a new key", "a charge that timed out is made twice", {
+    file: "src/workflow/calls/fork-plan.ts",
+    original: 'else if (isUnknown(event)) steps.set(key, "unknown");',
+    replacement: 'else if (isUnknown(event)) steps.set(key, "failed");',
+  }),
+  mutant("programs: names have a meaning", "a scope named canStart is charged again", {
+    file: "src/workflow/calls/fork-events.ts",
+    original: "isGate: facts?.isGate === true",
+    replacement: 'isGate: key.startsWith("canStart#")',
+  }),
+  mutant("programs: compensation is not owed", "a refund that failed is forgotten", {
+    file: "src/machine/owed.ts",
+    original: "if (hasFailed === owed.includes(key)) return;",
+    replacement: "if (hasFailed || !owed.includes(key)) return;",
+  }),
 ].map((one) => ({ ...one, simulator: "programs" }));
