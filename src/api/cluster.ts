@@ -177,7 +177,7 @@ export interface ClusterAdmin {
   /**
    * Ends the hold of a cluster that was restored from a backup, or copied from another environment: steps start and timers fire. Stop the
    * old cluster first. Steps that it ran after the backup run again, even those with `atMostOnce`. Has no effect on a cluster that is not held.
-   * Resolves with the number of {@link dueHandlers}, which start now.
+   * Logs the number of {@link dueHandlers}, which start now.
    * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
    * @throws {OutcomeUnknownError} if the release was not confirmed in that time. It is safe to repeat.
    *
@@ -186,7 +186,7 @@ export interface ClusterAdmin {
    * await runtime.cluster.release();
    * ```
    */
-  release(options?: Pick<CallOptions, "callTimeout">): Promise<{ readonly dueHandlers: number }>;
+  release(options?: Pick<CallOptions, "callTimeout">): Promise<void>;
   /**
    * Lists the runs whose `onFailure` workflow starts when the hold ends, such as those that were terminated in it. Empty unless the cluster
    * is held.

@@ -291,7 +291,8 @@ export class NodeCore {
         const bounds = callBounds("cluster.release", checked, CALL_TIMEOUT_MS);
         const { length: dueHandlers } = await this.group.calls.dueHandlers(bounds);
         await this.group.calls.releaseCluster(bounds);
-        return { dueHandlers };
+        if (dueHandlers > 0)
+          this.logger.warn({ dueHandlers }, "the release starts onFailure workflows");
       },
       dueHandlers: async (options) => {
         const call = "cluster.dueHandlers";

@@ -247,7 +247,7 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     expect(await cluster.wait(client().cluster.dueHandlers())).toEqual([
       { workflowId: "kept", runNumber: 1, onFailure: "refund" },
     ]);
-    expect(await cluster.wait(client().cluster.release())).toEqual({ dueHandlers: 1 });
+    await cluster.wait(client().cluster.release());
     await cluster.advance(1000);
     expect(calls).toEqual(["kept#1"]);
   });
