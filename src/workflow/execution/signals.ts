@@ -100,6 +100,8 @@ export class Signals {
   hasLocked = false;
   /** Seqs of the messages whose handlers were cancelled before they could act; null if there are none. */
   cancelledCalls: number[] | null = null;
+  /** Seq of the exclusive update whose turn has come, while it waits for its validator; otherwise null. */
+  validating: number | null = null;
   /** True while buffered signals are being passed to waits. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */

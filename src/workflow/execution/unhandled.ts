@@ -6,8 +6,8 @@ import type { EventPosition } from "./signals.ts";
 
 /** Returns the consumed messages that no handler or wait has got, or whose handler was cancelled before it could act. */
 export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] {
-  const cancelled = (signals.cancelledCalls ?? []).map((seq) => ({ from: seq, through: seq }));
-  return [...continuation.deferredEvents(), ...cancelled];
+  const taken = [signals.cancelledCalls ?? [], signals.validating ?? []].flat();
+  return [...continuation.deferredEvents(), ...taken.map((seq) => ({ from: seq, through: seq }))];
 }
 
 /**

@@ -98,11 +98,15 @@ function handlerOf(
     isExclusive,
     validateLater: isExclusive ? undefined : verdict,
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
-      const { fork } = executor;
+      const { fork, signals } = executor;
       const key = inner.path.slice(0, -1);
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
-      const refusal =
-        isExclusive && verdict !== undefined ? await verdict(received).promise : received.refusal;
+      let { refusal } = received;
+      if (isExclusive && verdict !== undefined) {
+        signals.validating = received.seq;
+        refusal = await verdict(received).promise;
+        signals.validating = null;
+      }
       const outcome = await outcomeOf(executor, { name, scope }, async () => {
         const call = (): unknown =>
           callHandler(executor, inner, received, () => handle(inner, input));
