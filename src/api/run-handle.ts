@@ -125,17 +125,29 @@ export class RunHandle {
   async signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {
     const { signalId } = optionsObject("signal", options, { known: ["signalId"] });
     const { service, payloadBytesMax: limitBytes } = this.#dependencies;
-    const workflow = this.#target.workflow ?? service.workflowOf(this.#target);
-    const request = await signalRequest(
-      { name, payload, signalId },
-      {
-        call: "signal",
-        workflowName: workflow?.name ?? "",
-        definition: workflow && this.#dependencies.definition(workflow),
-        limitBytes,
-      },
-    );
-    await service.signal(this.#target, request, this.#bounds("signal", {}));
+    const bounds = this.#bounds("signal", {});
+    const checked = (value: unknown, workflow: HandleTarget["workflow"] | undefined) =>
+      signalRequest(
+        { name, payload: value, signalId },
+        {
+          call: "signal",
+          workflowName: workflow?.name ?? "",
+          definition: workflow ? this.#dependencies.definition(workflow) : undefined,
+          limitBytes,
+        },
+      );
+    const known = this.#target.workflow ?? service.workflowOf(this.#target);
+    let request = await checked(payload, known);
+    if (known === undefined) {
+      // This node may be behind. If there is no such run, the signal says so.
+      const workflow = await this.#fetchWorkflow(bounds).catch((error: unknown) => {
+        if (error instanceof WorkflowNotFoundError) return null;
+        throw error;
+      });
+      if (workflow !== null)
+        request = await checked(decodePayload(request.payload, "payload"), workflow);
+    }
+    await service.signal(this.#target, request, bounds);
   }
 
   async query(name: string, ...args: readonly unknown[]): Promise<unknown> {

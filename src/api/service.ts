@@ -312,6 +312,8 @@ export interface WorkflowService {
   describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue>;
   /** Returns the log clock, in ms since 1970. */
   now(): number;
-  /** Returns the workflow name and version of a run; undefined if this node does not know the run. */
-  workflowOf(target: RunTarget): { readonly name: string; readonly version: number } | undefined;
+  /** Returns the workflow name and version of a run; undefined if this node does not know the run. A client returns null: its node checks its calls. */
+  workflowOf(
+    target: RunTarget,
+  ): { readonly name: string; readonly version: number } | null | undefined;
 }

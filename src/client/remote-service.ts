@@ -373,8 +373,8 @@ export class RemoteService implements api.WorkflowService {
     return this.#options.scheduler.wallMs() + this.#clockOffsetMs;
   }
 
-  workflowOf(): undefined {
-    return undefined;
+  workflowOf(): null {
+    return null;
   }
 
   /** Checks that the newest version of a workflow accepts an input. @throws {WorkflowNotRegisteredError} @throws {ValidationError} */
