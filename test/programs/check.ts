@@ -1,12 +1,36 @@
 /** Runs and judges programs, and turns a failing one into a short report. */
 import { runProgram } from "./driver.ts";
-import { smaller } from "./grammar.ts";
-import { type EndedRun, runName, type Violation } from "./ledger.ts";
+import { runEntity } from "./entity-driver.ts";
+import { judgeEntity } from "./entity-oracle.ts";
+import { type Entity, entityOf } from "./entity-program.ts";
+import { smaller, programOf as treeOf } from "./grammar.ts";
+import { type EndedRun, type Ledger, runName, type Violation } from "./ledger.ts";
 import { judge } from "./oracle.ts";
-import { type Program, print } from "./program.ts";
+import { print, type Program as Tree } from "./program.ts";
+
+export type Program = Tree | Entity;
+
+export interface Verdict {
+  readonly violations: Violation[];
+  readonly exemptions: ReadonlySet<string>;
+}
+
+/** The program of a seed. Every third is an entity. */
+export function programOf(seed: number): Program {
+  return seed % 3 === 0 ? entityOf(seed) : treeOf(seed);
+}
+
+export async function runAndJudge(program: Program, nodes: number): Promise<[Ledger, Verdict]> {
+  if (program.type === "entity") {
+    const ledger = await runEntity(program, nodes);
+    return [ledger, judgeEntity(program, ledger)];
+  }
+  const ledger = await runProgram(program, nodes);
+  return [ledger, judge(ledger)];
+}
 
 export async function violationsOf(program: Program, nodes: number): Promise<Violation[]> {
-  return judge(await runProgram(program, nodes)).violations;
+  return (await runAndJudge(program, nodes))[1].violations;
 }
 
 /** Returns a program that violates the same check, and of which nothing can be left out. */
@@ -29,8 +53,7 @@ export async function shrink(program: Program, nodes: number, check: string): Pr
 
 /** The program, its ledger, the histories of its runs, its violations, and the command that repeats it. */
 export async function report(program: Program, nodes: number): Promise<string> {
-  const ledger = await runProgram(program, nodes);
-  const { violations, exemptions } = judge(ledger);
+  const [ledger, { violations, exemptions }] = await runAndJudge(program, nodes);
   return [
     print(program),
     ...ledger.lines,

@@ -75,7 +75,7 @@ export async function runProgram(program: Program, nodes: number): Promise<Ledge
   return world.ledger;
 }
 
-async function open(
+export async function open(
   options: TestRuntimeOptions,
   nodes: number,
   diskMs: number | undefined,

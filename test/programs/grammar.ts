@@ -14,26 +14,33 @@ import {
 type Fields = Record<string, fc.Arbitrary<unknown>>;
 
 /** One of the values in `percent` of the cases, otherwise nothing. */
-function maybe(percent: number, ...values: readonly unknown[]): fc.Arbitrary<unknown> {
+export function maybe(percent: number, ...values: readonly unknown[]): fc.Arbitrary<unknown> {
   return sometimes(percent, fc.constantFrom(...values));
 }
 
-function sometimes(percent: number, arbitrary: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
+export function sometimes(
+  percent: number,
+  arbitrary: fc.Arbitrary<unknown>,
+): fc.Arbitrary<unknown> {
   return weighted([100 - percent, fc.constant(undefined)], [percent, arbitrary]);
 }
 
-function weighted<T>(...choices: readonly [number, fc.Arbitrary<T>][]): fc.Arbitrary<T> {
+export function weighted<T>(...choices: readonly [number, fc.Arbitrary<T>][]): fc.Arbitrary<T> {
   return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 }
 
-function part<T extends Part>(type: T["type"], fields: Fields = {}): fc.Arbitrary<T> {
+export function part<T extends Part>(type: T["type"], fields: Fields = {}): fc.Arbitrary<T> {
   return fc.record({
     type: fc.constant(type),
     ...fields,
   }) as fc.Arbitrary<unknown> as fc.Arbitrary<T>;
 }
 
-function list<T>(item: fc.Arbitrary<T>, minLength: number, maxLength: number): fc.Arbitrary<T[]> {
+export function list<T>(
+  item: fc.Arbitrary<T>,
+  minLength: number,
+  maxLength: number,
+): fc.Arbitrary<T[]> {
   return fc.array(item, { minLength, maxLength });
 }
 

@@ -1,10 +1,6 @@
 /** `npm run sim:programs`: runs the programs of a range of seeds, or the one in `PROGRAM`. Exit code 1 after a violation. */
 import { parseArgs } from "node:util";
-import { report, shrink, violationsOf } from "./check.ts";
-import { runProgram } from "./driver.ts";
-import { programOf } from "./grammar.ts";
-import { judge } from "./oracle.ts";
-import type { Program } from "./program.ts";
+import { type Program, programOf, report, runAndJudge, shrink, violationsOf } from "./check.ts";
 import { Tally } from "./tally.ts";
 
 const { values } = parseArgs({
@@ -36,8 +32,7 @@ async function runSeeds(): Promise<boolean> {
   let seed = from;
   for (; seed < from + count && performance.now() < endMs; seed += 1) {
     const program = programOf(seed);
-    const ledger = await runProgram(program, nodes);
-    const verdict = judge(ledger);
+    const [ledger, verdict] = await runAndJudge(program, nodes);
     tally.add(seed, ledger, verdict);
     for (const { check, seen } of verdict.violations) {
       if (!check.includes(values.only)) continue;

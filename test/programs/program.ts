@@ -221,7 +221,7 @@ export function repeatsInFork(program: Program): boolean {
 }
 
 /** Returns a function that names each part of a program by its type and a number, such as `step2`. */
-export function namesOf(program: Program): (part: Part) => string {
+export function namesOf(program: Part): (part: Part) => string {
   const counts = new Map<string, number>();
   const names = new Map<Part, string>();
   for (const part of flatten(program)) {
@@ -232,7 +232,7 @@ export function namesOf(program: Program): (part: Part) => string {
 }
 
 /** The program as indented text, one part per line. */
-export function print(program: Program): string {
+export function print(program: Part): string {
   const nameOf = namesOf(program);
   const linesOf = (part: Part): string[] => {
     const options = Object.entries(part)

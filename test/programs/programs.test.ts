@@ -2,8 +2,7 @@
 // effects. `npm run sim:programs -- --seed N` shrinks a failing one. `.ci/run --full programs` tries new seeds.
 import { expect, test } from "vitest";
 import { cases, IS_SLOW, range, some } from "../support/suite.ts";
-import { violationsOf } from "./check.ts";
-import { programOf } from "./grammar.ts";
+import { programOf, violationsOf } from "./check.ts";
 
 // The first 200 include the seeds that catch the planted bugs.
 const ON_ONE_NODE = range(cases(200)).map((seed) => [seed, 1] as const);

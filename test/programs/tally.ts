@@ -1,8 +1,11 @@
 /** Counts what a series of programs was allowed: exemptions, and forks that were refused or blocked. */
+import type { Verdict } from "./check.ts";
+import { ENTITY_EXEMPTIONS } from "./entity-oracle.ts";
 import type { Ledger } from "./ledger.ts";
 import { hasRepeatedName } from "./mix-ups.ts";
-import { EXEMPTIONS, type Verdict } from "./oracle.ts";
+import { EXEMPTIONS as TREE_EXEMPTIONS } from "./oracle.ts";
 
+const EXEMPTIONS = [...TREE_EXEMPTIONS, ...ENTITY_EXEMPTIONS];
 const SEEDS_SHOWN = 6;
 const FORKS = [
   "refused",

@@ -1,6 +1,7 @@
 /** All planted bugs. */
 import { DURABILITY_MUTANTS } from "./durability.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
+import { ENTITY_MUTANTS } from "./entities.ts";
 import { HOST_MUTANTS } from "./host.ts";
 import { JOURNAL_MUTANTS } from "./journal.ts";
 import { MEMBERSHIP_MUTANTS } from "./membership.ts";
@@ -20,4 +21,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOURNAL_MUTANTS,
   ...STATE_MUTANTS,
   ...PROGRAM_MUTANTS,
+  ...ENTITY_MUTANTS,
 ];

@@ -1,0 +1,209 @@
+/**
+ * Judges the ledger of an entity by the guide's rule: an accepted message is handled exactly once, or its id is free and its run needs
+ * attention, or an operator or the function's own return has ended the run.
+ */
+import type { HistoryEvent } from "../../src/index.ts";
+import type { EntityLedger, Query, Rest, Sent } from "./entity-ledger.ts";
+import type { Entity } from "./entity-program.ts";
+import { type EndedRun, runName, type Violation } from "./ledger.ts";
+
+/** The cases in which the guide lets an accepted message go without its effect. */
+export const ENTITY_EXEMPTIONS = [
+  "a handler was cut short",
+  "a message came after the function's return",
+  "the message that started a run kept its id",
+  "an update found no handler",
+  "a fork dropped a cancelled update, whose id keeps the error",
+  "a query missed a signal whose handler's scope had ended",
+] as const;
+type Exemption = (typeof ENTITY_EXEMPTIONS)[number];
+
+/** A step that starts this long after a cancellation was not on its way when that arrived. */
+const CANCEL_MS = 100;
+/** Errors that the sender of a valid message may get. */
+const SENDER_ERRORS = new Set([
+  "ERR_WORKFLOW_NOT_FOUND",
+  "ERR_RUN_ENDED",
+  "ERR_HANDLER_NOT_FOUND",
+  "ERR_UPDATE_FAILED",
+]);
+
+export function judgeEntity(
+  entity: Entity,
+  ledger: EntityLedger,
+): { violations: Violation[]; exemptions: ReadonlySet<string> } {
+  const oracle = new EntityOracle(entity, ledger);
+  // Without runs the driver has given up, and has said why.
+  if (ledger.rest !== null && ledger.runs.length > 0) oracle.judge(ledger.rest);
+  return { violations: ledger.violations, exemptions: oracle.exemptions };
+}
+
+/** Returns the index of a message's last event in a history, or -1. */
+function indexIn({ history }: EndedRun, id: string): number {
+  return history.findLastIndex(
+    ({ type, value }) =>
+      (type === "Signal" || type === "Update") && (value as { id?: string } | null)?.id === id,
+  );
+}
+
+function cancelOf({ history }: EndedRun): HistoryEvent | undefined {
+  return history.find(({ type }) => type === "Cancel");
+}
+
+function isCutShort(run: EndedRun): boolean {
+  const { status } = run;
+  if (status === "completed") return cancelOf(run) !== undefined;
+  return status !== "running" && status !== "continuedAsNew";
+}
+
+/** True if the message arrived after a signal that lets the function return. */
+function isAfterFinish(run: EndedRun, id: string): boolean {
+  const before = { ...run, history: run.history.slice(0, Math.max(indexIn(run, id), 0)) };
+  return indexIn(before, "finish") >= 0;
+}
+
+class EntityOracle {
+  readonly exemptions = new Set<Exemption>();
+  readonly #entity: Entity;
+  readonly #ledger: EntityLedger;
+
+  constructor(entity: Entity, ledger: EntityLedger) {
+    this.#entity = entity;
+    this.#ledger = ledger;
+  }
+
+  judge(rest: Rest): void {
+    const ledger = this.#ledger;
+    for (const sent of ledger.sent.values()) {
+      this.#checkAnswers(sent);
+      this.#checkBookings(sent);
+      if (sent.refusedBy === undefined && !rest.booked.has(sent.id)) this.#checkOpen(sent, rest);
+    }
+    for (const query of ledger.queries) this.#checkQuery(query);
+    for (const run of ledger.runs) {
+      this.#checkOrder(run);
+      this.#checkInput(run);
+    }
+  }
+
+  #checkAnswers({ id, refusedBy, errors, isAcknowledged, isAnswered, bookings }: Sent): void {
+    const ledger = this.#ledger;
+    const isStored = ledger.runs.some((run) => indexIn(run, id) >= 0);
+    if (isAcknowledged && !isStored) ledger.violated("an acknowledged message is stored", id);
+    if (isAnswered && bookings.size === 0) ledger.violated("an answered update is booked", id);
+    if (refusedBy === "schema" && isStored) ledger.violated("a refused message is not stored", id);
+    const [first] = errors;
+    const isUnexpected =
+      refusedBy === undefined && first !== undefined && !SENDER_ERRORS.has(first);
+    if (isUnexpected) ledger.violated("a valid message is accepted", `${id}: ${first}`);
+  }
+
+  #checkBookings({ id, bookings }: Sent): void {
+    const ledger = this.#ledger;
+    if (bookings.size > 1)
+      ledger.violated("a message is handled once", `${id} is booked ${bookings.size} times`);
+    for (const { runNumber, startedAtMs } of bookings.values()) {
+      const run = this.#run(runNumber);
+      const cancel = run?.forkedFrom === null ? cancelOf(run) : undefined;
+      if (cancel !== undefined && startedAtMs > cancel.time + CANCEL_MS)
+        ledger.violated("a cancellation reaches the handlers", `${id} in run ${runNumber}`);
+    }
+  }
+
+  /** Checks a message that had no effect when the entity had come to rest. */
+  #checkOpen(sent: Sent, rest: Rest): void {
+    const ledger = this.#ledger;
+    const { id } = sent;
+    const holders = rest.runs.filter((one) => indexIn(one, id) >= 0);
+    const run = holders.at(-1);
+    const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND") && sent.bookings.size === 0;
+    if (isTurnedAway && this.#mayLackHandler(holders))
+      return void this.exemptions.add("an update found no handler");
+    // No run had accepted it, so its repetition is its first acceptance.
+    if (run === undefined) return this.#checkFree(sent);
+    const where = `${id} in ${runName(run)}, ${run.status}`;
+    const isForked = holders.some((one) => cancelOf(one) !== undefined && one.forkedTo !== null);
+    if (isForked && sent.errors.has("ERR_CANCELLED")) {
+      this.exemptions.add("a fork dropped a cancelled update, whose id keeps the error");
+    } else if (rest.called.has(id)) {
+      if (isCutShort(run) || cancelOf(run) !== undefined)
+        this.exemptions.add("a handler was cut short");
+      else if (!sent.hasFailed) ledger.violated("a handler finishes", where);
+    } else if (isCutShort(run)) {
+      this.#checkAttention(id, run);
+      if (holders.some((one) => sent.wasSentWithStart && indexIn(one, id) === 1))
+        this.exemptions.add("the message that started a run kept its id");
+      else this.#checkFree(sent);
+    } else if (run.status === "completed" && isAfterFinish(run, id)) {
+      this.exemptions.add("a message came after the function's return");
+    } else ledger.violated("an accepted message is handled", where);
+  }
+
+  /** A run lacks the handler between two scopes, and when it is cancelled or returns before it has registered it. */
+  #mayLackHandler(holders: readonly EndedRun[]): boolean {
+    return this.#entity.place !== undefined || holders.some(isCutShort);
+  }
+
+  #checkAttention(id: string, run: EndedRun): void {
+    if (run.status !== "failed" && run.status !== "timedOut") return;
+    if (run.dismissal !== undefined || run.forkedTo !== null) return;
+    const isListed = run.unhandledMessages.some(({ index }) => index === indexIn(run, id));
+    if (run.needsLook === null || !isListed)
+      this.#ledger.violated("an unhandled message needs attention", `${id} in ${runName(run)}`);
+  }
+
+  #checkFree({ id, bookings }: Sent): void {
+    if (bookings.size === 0) this.#ledger.violated("the id of an unhandled message is free", id);
+  }
+
+  #checkQuery({ after, runNumber, seen }: Query): void {
+    const ledger = this.#ledger;
+    const run = this.#run(runNumber);
+    // A run that is cancelled or has failed calls no more handlers.
+    if (run === undefined || run.status === "failed" || cancelOf(run) !== undefined) return;
+    // After its scope, the function has no handler for a signal. Only the next run will.
+    const lacksHandler = this.#entity.place !== undefined && run.status === "continuedAsNew";
+    for (const { id, calledIn } of after) {
+      const first = ledger.runs.find((one) => indexIn(one, id) >= 0);
+      if (first === undefined || seen.includes(id) || isAfterFinish(run, id)) continue;
+      if (this.#chainOf(first.runNumber) !== this.#chainOf(runNumber)) continue;
+      // It is one of the unhandled messages.
+      if (isCutShort(run) && !calledIn.has(runNumber)) continue;
+      if (lacksHandler && first === run && !calledIn.has(runNumber))
+        this.exemptions.add("a query missed a signal whose handler's scope had ended");
+      else ledger.violated("a query sees what was acknowledged", `${id} in run ${runNumber}`);
+    }
+  }
+
+  #checkOrder(run: EndedRun): void {
+    const turns = [...(this.#ledger.turns.get(run.runNumber) ?? [])];
+    const indexes = turns.map((id) => indexIn(run, id));
+    if (indexes.some((index, at) => index < (indexes[at - 1] ?? 0)))
+      this.#ledger.violated(
+        "exclusive handlers keep the order",
+        `${runName(run)}: ${turns.join()}`,
+      );
+  }
+
+  #checkInput(run: EndedRun): void {
+    const ledger = this.#ledger;
+    const inherited = ledger.inherited.get(run.runNumber + 1);
+    // A cancelled handler may not learn that its step has acted.
+    if (run.status !== "continuedAsNew" || inherited === undefined || cancelOf(run)) return;
+    for (const { id, bookings } of ledger.sent.values()) {
+      const isHere = [...bookings.values()].some(({ runNumber }) => runNumber === run.runNumber);
+      if (isHere && !inherited.includes(id))
+        ledger.violated("the next run has the handlers' changes", `${id} after ${runName(run)}`);
+    }
+  }
+
+  #run(number: number): EndedRun | undefined {
+    return this.#ledger.runs.find(({ runNumber }) => runNumber === number);
+  }
+
+  /** Returns the number of the run from which this one has come by continuing as new. */
+  #chainOf(runNumber: number): number {
+    const isContinuation = this.#run(runNumber - 1)?.status === "continuedAsNew";
+    return isContinuation ? this.#chainOf(runNumber - 1) : runNumber;
+  }
+}
