@@ -31,11 +31,13 @@ export function withGuessedFacts(events: readonly EventSummary[], start: RunStar
     passed.push(isOwn ? seq : (passed.at(-1) ?? 0));
     if (!isCall && !isGate) return event;
     const after = event.isForeign ? seq - 1 : lastUntil(events, seq, event.startedAt);
-    const follows = isOwn && !event.isForeign ? (passed[after] ?? 0) : null;
+    // Times are rounded, so a step may seem to start just before the event that it follows.
+    const seenThrough = event.isForeign ? after : lastUntil(events, seq, event.startedAt + 1);
+    const follows = isOwn && !event.isForeign ? (passed[seenThrough] ?? 0) : null;
     const saga = compensatedSaga(key);
     const named = saga === "" ? undoneNodes?.(nameOf(key)) : undefined;
     const undoes = saga === undefined ? null : (named ?? [UNDOES_UNNAMED]);
-    return { ...event, after, follows, seenThrough: after, undoes, isGate };
+    return { ...event, after, follows, seenThrough, undoes, isGate };
   });
 }
 
