@@ -142,8 +142,10 @@ class Driver {
         const seen = "error" in event ? String(event.error) : JSON.stringify(event);
         // A crashed process may still reach for its disk.
         if (/after its process had crashed/.test(seen)) return;
-        if (name === "runBlocked" && "error" in event && isMismatch(event.error))
-          return void this.#ledger.blockedForks.add(runName(event));
+        if (name === "runBlocked" && "error" in event && isMismatch(event.error)) {
+          this.#ledger.blockedForks.add(runName(event));
+          return;
+        }
         // The old code cannot follow a run into the new branch.
         if (name === "runBlocked" && world.isDeploying && this.#old.size > 0) return;
         this.#ledger.violated("the history replays", `${name}: ${seen}`);
