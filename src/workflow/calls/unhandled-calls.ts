@@ -1,7 +1,7 @@
 /**
  * UnhandledCalls is the leader's side of machine/unhandled.ts. It replays a run that was cut short, to find the messages that it has not
  * handled: at once if the run may need attention for them, and otherwise when one of its ids is sent again. It also lets a signal into a
- * full history if the run waits for it.
+ * history that waiting messages have filled, if the run waits for it.
  */
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
@@ -10,6 +10,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import { historyLimitStatus } from "../../model/base/limits.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
 import { type Command, encodeCommand, type Signal } from "../../model/commands/command.ts";
+import type { RunExecutor } from "../execution/executor.ts";
 import { outcomeOfEnd } from "../execution/run-ending.ts";
 import type { CallDependencies } from "./proposed-call.ts";
 import type { QueryCalls, QueryCallsOptions } from "./query-calls.ts";
@@ -42,9 +43,15 @@ export class UnhandledCalls {
     if (!this.#isFull(call)) return call;
     const { applyLoop, engine } = this.#options;
     const run = applyLoop.machine.targetRun(call);
-    const response =
-      run &&
-      (await engine.query(run, ({ signals }) => signals.isAwaited(call.name)).catch(() => null));
+    // The messages that wait do not count, as for the run's own operations. Its limit holds for the rest.
+    const fits = ({ signals, run: size }: RunExecutor): boolean => {
+      const waiting = signals.backlog(true);
+      const historyLength = size.historyLength - waiting.historyLength;
+      const rest = { historyLength, historyBytes: size.historyBytes - waiting.historyBytes };
+      const status = historyLimitStatus(rest, call, call.payload.length + SIGNAL_BYTES_MAX);
+      return waiting.historyLength > 0 && status !== "full" && signals.isAwaited(call.name);
+    };
+    const response = run && (await engine.query(run, fits).catch(() => null));
     await engine.afterTurn();
     const isAwaited = response?.type === "answered" && response.answer;
     return isAwaited ? { ...call, historyEventsMax: 0, historyBytesMax: 0 } : call;
