@@ -412,6 +412,14 @@ describeModes(MODES, (mode, test) => {
     expect(story.text).toBe("pay bob, pay ada, pay cyd");
   });
 
+  test("fork: repairs a run whose failure has more causes than its end can name", async () => {
+    const names = Array.from({ length: 60 }, (_, at) => `${at}`.padEnd(200, "x"));
+    const story = new Story(...names);
+    await using _ = await story.fail(mode, (ctx) => each((name) => story.step(ctx, name), names));
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe(names.join(", "));
+  });
+
   test("fork: resumes at the step whose error was thrown, not at a later one with the same text", async () => {
     const story = new Story();
     let isDown = true;

@@ -4,6 +4,8 @@
 const sources = new WeakMap<object, string>();
 /** Maximum number of errors that are read behind one. */
 const ERRORS_MAX = 10_000;
+/** Maximum length of all keys that a failure names. A fork also repairs the failed steps after the first. */
+const KEYS_LENGTH_MAX = 8192;
 
 /** Notes that an error came from an operation. So did its causes, which the function may throw instead. Returns the error. */
 export function cameFrom<E>(error: E, key: string): E {
@@ -11,9 +13,11 @@ export function cameFrom<E>(error: E, key: string): E {
   return error;
 }
 
-/** Returns the keys of the operations that an error or its causes came from. */
+/** Returns the keys of the operations that an error or its causes came from, as many as fit into the end of a run. */
 export function sourcesOf(error: unknown): string[] {
-  return [...new Set(Array.from(errorsIn(error)).flatMap((one) => sources.get(one) ?? []))];
+  const keys = new Set(Array.from(errorsIn(error)).flatMap((one) => sources.get(one) ?? []));
+  let length = 0;
+  return [...keys].filter((key) => (length += key.length) <= KEYS_LENGTH_MAX);
 }
 
 /** Returns an error with all that it wraps. */
