@@ -140,6 +140,10 @@ export interface UnhandledMessage {
   readonly name: string;
   /** Index of its event in the history, which has the payload. */
   readonly index: number;
+  /** When the run accepted it, in ms since 1970. */
+  readonly time: number;
+  /** True if a repetition with the same id counts as a duplicate, because the message has started the run. */
+  readonly needsNewId: boolean;
 }
 
 /** One event in the history of a run. */

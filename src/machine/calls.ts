@@ -3,11 +3,13 @@
  * first outcome. A rejected call changes nothing except that its outcome is recorded.
  */
 
+import { rulesOf } from "../model/base/replay-rules.ts";
 import type {
   CallCommand,
   Cancel,
   MessageCall,
   PromiseSettled,
+  RunStart,
   TerminateCall,
 } from "../model/commands/command.ts";
 import { unreachable } from "../util/assert.ts";
@@ -25,7 +27,7 @@ import {
   requestResult,
 } from "./requests.ts";
 import { endRun } from "./run-end.ts";
-import { activeStart, appendEvent, type Entry, putRunRecord } from "./run-events.ts";
+import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 import { findRun, targetRunNumber } from "./run-view.ts";
 import { refusesMessage } from "./unhandled.ts";
 
@@ -119,18 +121,21 @@ function settle(run: MachineRun, entry: Entry<PromiseSettled>, changes: BatchCha
   return "done";
 }
 
-/** Requests cancellation of a run. */
+/** Requests cancellation of a run. Its function has not got the events from `heldFrom` on. */
 export function handleCancel(
   run: MachineRun,
   entry: Entry<Cancel>,
   changes: BatchChanges,
+  heldFrom: number | null = run.pauseSeq,
 ): CallOutcome {
   // A cancelled run must be able to clean up.
   const hasResumed = resumeForCancel(run, entry, changes);
   const isAdmitted = admitForCancel(run, changes);
   if (run.cancelRequested) return hasResumed || isAdmitted ? "done" : "repeated";
   run.cancelled();
-  appendEvent(run, entry, changes);
+  const isHeld = heldFrom !== null && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
+  const event = isHeld ? entryOf({ ...entry.command, heldFrom }, changes.machineTime) : entry;
+  appendEvent(run, event, changes);
   putRunRecord(run, changes);
   const { reason } = entry.command;
   changes.effects.push({ type: "cancelRequested", run, reason });
@@ -152,8 +157,11 @@ function linkedFork(
   changes: BatchChanges,
 ): MachineRun | undefined {
   const run = changes.runs.get(workflowId);
-  const inherited = run && activeStart(run, changes).forkedFrom?.inherited;
-  const isLinked =
-    inherited?.linkedRuns.includes(runNumber ?? 0) === true && !inherited.spentLinks.includes(key);
-  return isLinked ? run : undefined;
+  return run && takesLink(activeStart(run, changes), runNumber ?? 0, key) ? run : undefined;
+}
+
+/** True if a run is a fork that gets the settlements of an earlier run's promise. */
+export function takesLink({ forkedFrom }: RunStart, runNumber: number, key: string): boolean {
+  const links = forkedFrom?.inherited;
+  return links?.linkedRuns.includes(runNumber) === true && !links.spentLinks.includes(key);
 }

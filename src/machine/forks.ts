@@ -15,6 +15,7 @@ import {
   decodeHistoryRecord,
   decodeRequestRecord,
   encodeRunRecord,
+  isOpenFailure,
   RUN_FLAGS,
 } from "../model/run-record.ts";
 import { type RunName, requestKey, runKey } from "../model/state/state-keys.ts";
@@ -78,8 +79,15 @@ export function startFork(
 ): MachineRun {
   supersede(newest, changes);
   const { run, owed } = new Fork(command, source, changes).createRun(head);
-  if (owed.length === 0) indexOwing(source, source, false, changes);
-  noteFork({ ...source, owed, unhandled: undefined }, run, changes);
+  // A copy under another id does not take the ids of the messages, so their senders may still repeat them.
+  const unhandled = run.workflowId === source.workflowId ? undefined : source.unhandled;
+  if (owed.length === 0) {
+    indexOwing(source, source, false, changes);
+    const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;
+    if (!(isNewest && isOpenFailure(source)))
+      indexOwing(source, { ...source, owed: undefined, unhandled }, true, changes);
+  }
+  noteFork({ ...source, owed, unhandled }, run, changes);
   return run;
 }
 
@@ -134,14 +142,10 @@ class Fork {
     }
     const kept = this.#kept(copied);
     const waiting = new Map<string, StepAttemptFailed>();
-    const answered = new Set<string>();
-    for (const { command } of [...copied, ...kept]) {
-      if (command.type === "UpdateCompleted") answered.add(command.requestId.join());
-    }
+    const answered = answeredUpdates([...copied, ...kept]);
     const record = (event: Entry): void => {
       const { command } = event;
-      const isOver = command.type === "Update" && answered.has(command.requestId.join());
-      recordEvent(run, isOver ? event : this.#takeOver(run, event), changes);
+      recordEvent(run, answered.has(event) ? event : this.#takeOver(run, event), changes);
       this.#derive(run, event, waiting);
       if (command.type === "UpdateCompleted") this.#inheritId(run, command.requestId, run.lastSeq);
     };
@@ -278,6 +282,9 @@ class Fork {
     const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
     if (known?.kind !== "update" || known.outcome !== "done") return;
     const isCopy = answerSeq !== undefined && known.runNumber === from.runNumber;
+    // The id was free after this answer, and the source has accepted it again.
+    const { copiedThrough } = this.#command.start.forkedFrom;
+    if (isCopy && answerSeq <= copiedThrough && known.answerSeq !== answerSeq) return;
     const moved = isCopy ? { runNumber, answerSeq, heldBy: undefined } : { heldBy: runNumber };
     forgetRequest({ workflowId, requestId }, changes);
     holdRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
@@ -290,6 +297,21 @@ class Fork {
     const { command } = copyOf(this.#recordOf(answerSeq));
     return command.type === "UpdateCompleted" && command.outcome.type === "failure";
   }
+}
+
+/** Returns the updates that have an answer among the events. An id that was freed may occur again, and its answers are in order. */
+function answeredUpdates(events: readonly Entry[]): Set<Entry> {
+  const answers = new Map<string, number>();
+  const add = (id: Uint8Array, count: number): number => {
+    const sum = (answers.get(id.join()) ?? 0) + count;
+    answers.set(id.join(), sum);
+    return sum;
+  };
+  for (const { command } of events)
+    if (command.type === "UpdateCompleted") add(command.requestId, 1);
+  return new Set(
+    events.filter(({ command }) => command.type === "Update" && add(command.requestId, -1) >= 0),
+  );
 }
 
 /** The events that a fork can receive although they came after the copied ones, and those that a fork with an inheritance can. */

@@ -54,7 +54,7 @@ import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./r
 import { findRun, readHead } from "./run-view.ts";
 import { applyStart, carriedEvents, continueAsNew } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
-import { applyUnhandled } from "./unhandled.ts";
+import { applyUnhandled, refusesFirst } from "./unhandled.ts";
 
 /** A command issued by a run. It applies only while that run is active. */
 type OwnCommand = Exclude<
@@ -147,7 +147,8 @@ function answerUpdate(
   entry: Entry<UpdateCompleted>,
   changes: BatchChanges,
 ): CommandResult {
-  if (!answerRequest(run, entry.command.requestId, changes)) return REPEATED;
+  const outcome = refusesFirst(run, entry.command, changes) ? "notFound" : "done";
+  if (!answerRequest(run, entry.command.requestId, outcome, changes)) return REPEATED;
   appendEvent(run, entry, changes);
   return APPLIED;
 }

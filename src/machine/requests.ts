@@ -109,10 +109,14 @@ export function forgetRequest({ workflowId, requestId }: RequestRef, changes: Ba
   else changes.remove(requestTimeKey(machineTime, { workflowId, requestId }));
 }
 
-/** Records that the run's next event is the result of an accepted update. Returns false if it is unknown or already has one. */
+/**
+ * Records that the run's next event is the result of an accepted update. `notFound` frees its id. Returns false if it is unknown or already
+ * has a result.
+ */
 export function answerRequest(
   run: MachineRun,
   requestId: Uint8Array,
+  outcome: "done" | "notFound",
   changes: BatchChanges,
 ): boolean {
   const key = requestKey(run.workflowId, requestId);
@@ -120,7 +124,7 @@ export function answerRequest(
   if (record?.kind !== "update" || record.outcome !== "done") return false;
   if (record.runNumber !== run.runNumber || record.answerSeq !== undefined) return false;
   const answerSeq = run.lastSeq + 1;
-  changes.putReadable(key, encodeRequestRecord({ ...record, answerSeq }));
+  changes.putReadable(key, encodeRequestRecord({ ...record, outcome, answerSeq }));
   return true;
 }
 

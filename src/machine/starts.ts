@@ -366,7 +366,7 @@ export function continueAsNew(
   for (const event of carried) {
     moveRequest(event.command, { from: run, to: next }, changes);
     const { command: sent } = event;
-    if (sent.type === "Cancel") handleCancel(next, { ...event, command: sent }, changes);
+    if (sent.type === "Cancel") handleCancel(next, { ...event, command: sent }, changes, 1);
     else appendEvent(next, event, changes);
   }
   // The Pause comes last, because a Cancel would resume the run.

@@ -1,6 +1,6 @@
 /**
  * Unhandled messages: a signal or update that a run has accepted is handled, or its id is free again when the run has ended. A run that
- * failed or timed out also owes those messages (owed.ts) until it is forked or dismissed.
+ * failed or timed out also owes those messages (owed.ts) until it is forked under its id, or dismissed.
  *
  * Only the function knows what it has handled. A RunFail names the rest. After any other end the leader replays the run and proposes a
  * RunUnhandled (workflow/calls/unhandled-calls.ts).
@@ -10,7 +10,7 @@
 import { type HistoryLimits, historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
 import { firstMessage } from "../model/commands/call-commands.ts";
-import type { RunUnhandled } from "../model/commands/command.ts";
+import type { RunUnhandled, UpdateCompleted } from "../model/commands/command.ts";
 import {
   decodeRequestRecord,
   encodeRequestRecord,
@@ -56,7 +56,7 @@ export function applyUnhandled(
         freeId(run, { workflowId, requestId: command.requestId }, changes);
     }
   }
-  const isOpen = run.forkedTo === undefined && run.dismissedAt === undefined;
+  const isOpen = run.forkedTo?.workflowId !== workflowId && run.dismissedAt === undefined;
   const isOwed =
     seqs.length > 0 && isOpen && (run.status === "failed" || run.status === "timedOut");
   const record = {
@@ -81,8 +81,20 @@ function freeId(
   const record = readValue(changes, key, decodeRequestRecord);
   if (record?.kept !== true || record.runNumber !== runNumber) return;
   // A fork handles an update that was answered with a cancellation under an id of its own.
-  if (forkedTo !== undefined && record.answerSeq !== undefined) return;
+  if (forkedTo?.workflowId === workflowId && record.answerSeq !== undefined) return;
   changes.putReadable(key, encodeRequestRecord({ ...record, outcome: "closed", status }));
+}
+
+/** True if an answer refuses the update that came with the run's start. Like any update that is refused on arrival, it can be sent again. */
+export function refusesFirst(
+  run: MachineRun,
+  { requestId, outcome }: UpdateCompleted,
+  changes: BatchChanges,
+): boolean {
+  const code = outcome.type === "failure" && outcome.failure.code;
+  if (code !== "ERR_HANDLER_NOT_FOUND" && code !== "ERR_UPDATE_REFUSED") return false;
+  const { update, rules } = activeStart(run, changes);
+  return rulesOf(rules).refusesUnknownUpdates && update?.requestId?.join() === requestId.join();
 }
 
 /** True if a run's history has no room for a message. The run then needs attention. */

@@ -119,6 +119,8 @@ export function forkTexts(
   return [...(names.length > 0 ? [kept] : []), ...(run.forkFrom === undefined ? [] : [advice])];
 }
 
+const NEW_ID = ", needs a new id if it is sent again";
+
 /** Returns a line for each compensation that a run owes and one for its unhandled messages, with what to do about it. */
 export function owedTexts(
   run: Pick<
@@ -142,7 +144,7 @@ export function owedTexts(
   const all = run.unhandledMessages ?? [];
   const shown = all
     .slice(0, OWED_SHOWN_MAX)
-    .map((one) => `${one.kind} ${one.name} (event ${one.index})`);
+    .map((one) => `${one.kind} ${one.name} (event ${one.index}${one.needsNewId ? NEW_ID : ""})`);
   if (all.length > shown.length) shown.push(`and ${all.length - shown.length} more`);
   const advice = `Handle them with: raftwork fork ${name}. Or send them again, then: raftwork dismiss ${name}`;
   return all.length === 0 ? lines : [...lines, `Has not handled: ${shown.join(", ")}. ${advice}`];

@@ -13,8 +13,6 @@ export const ENTITY_EXEMPTIONS = [
   "a message came after the function's return",
   "the message that started a run kept its id",
   "an update found no handler",
-  "a fork dropped a cancelled update, whose id keeps the error",
-  "a query missed a signal whose handler's scope had ended",
 ] as const;
 type Exemption = (typeof ENTITY_EXEMPTIONS)[number];
 
@@ -115,17 +113,17 @@ class EntityOracle {
     const ledger = this.#ledger;
     const { id } = sent;
     const holders = rest.runs.filter((one) => indexIn(one, id) >= 0);
-    const run = holders.at(-1);
+    // A fork has the event of a cancelled update, but drops it.
+    const isDropped =
+      sent.errors.has("ERR_CANCELLED") && (holders.at(-1)?.forkedFrom ?? null) !== null;
+    const run = (isDropped ? holders.findLast(isCutShort) : undefined) ?? holders.at(-1);
     const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND") && sent.bookings.size === 0;
     if (isTurnedAway && this.#mayLackHandler(holders))
       return void this.exemptions.add("an update found no handler");
     // No run had accepted it, so its repetition is its first acceptance.
     if (run === undefined) return this.#checkFree(sent);
     const where = `${id} in ${runName(run)}, ${run.status}`;
-    const isForked = holders.some((one) => cancelOf(one) !== undefined && one.forkedTo !== null);
-    if (isForked && sent.errors.has("ERR_CANCELLED")) {
-      this.exemptions.add("a fork dropped a cancelled update, whose id keeps the error");
-    } else if (rest.called.has(id)) {
+    if (rest.called.has(id)) {
       if (isCutShort(run) || cancelOf(run) !== undefined)
         this.exemptions.add("a handler was cut short");
       else if (!sent.hasFailed) ledger.violated("a handler finishes", where);
@@ -161,17 +159,13 @@ class EntityOracle {
     const run = this.#run(runNumber);
     // A run that is cancelled or has failed calls no more handlers.
     if (run === undefined || run.status === "failed" || cancelOf(run) !== undefined) return;
-    // After its scope, the function has no handler for a signal. Only the next run will.
-    const lacksHandler = this.#entity.place !== undefined && run.status === "continuedAsNew";
     for (const { id, calledIn } of after) {
       const first = ledger.runs.find((one) => indexIn(one, id) >= 0);
       if (first === undefined || seen.includes(id) || isAfterFinish(run, id)) continue;
       if (this.#chainOf(first.runNumber) !== this.#chainOf(runNumber)) continue;
       // It is one of the unhandled messages.
       if (isCutShort(run) && !calledIn.has(runNumber)) continue;
-      if (lacksHandler && first === run && !calledIn.has(runNumber))
-        this.exemptions.add("a query missed a signal whose handler's scope had ended");
-      else ledger.violated("a query sees what was acknowledged", `${id} in run ${runNumber}`);
+      ledger.violated("a query sees what was acknowledged", `${id} in run ${runNumber}`);
     }
   }
 

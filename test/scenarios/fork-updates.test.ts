@@ -137,7 +137,9 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(debits).toEqual([]);
       expect(await outcome(runtime, 4)).toBe(1);
       const told = style.includes("returns") ? "cancelled" : "ERR_UPDATE_FAILED";
-      for (const amount of [1, 2, 3]) expect(await outcome(runtime, amount)).toBe(told);
+      for (const amount of [1, 3]) expect(await outcome(runtime, amount)).toBe(told);
+      // It was still waiting, so its id is free unless its handler has returned a result.
+      expect(await outcome(runtime, 2)).toBe(exclusive && told !== "cancelled" ? 2 : told);
     });
   }
 
@@ -230,9 +232,10 @@ describeModes(CALL_MODES, (mode, test) => {
         await runtime.sleep("5m");
       }
       expect(await outcome(runtime, 4)).toBe(1);
-      for (const amount of [1, 2, 3])
-        expect(await outcome(runtime, amount)).toBe("ERR_UPDATE_FAILED");
+      for (const amount of [1, 3]) expect(await outcome(runtime, amount)).toBe("ERR_UPDATE_FAILED");
       expect(debits).toEqual([4]);
+      // The id of the one that was still waiting is free.
+      expect(await outcome(runtime, 2)).toBe(exclusive ? 2 : "ERR_UPDATE_FAILED");
     });
 
     test(`a fork does not start the step of a dropped ${kind} update`, async () => {

@@ -106,6 +106,8 @@ describeModes(CALL_MODES, (mode, test) => {
     const options = { workflowId: "o", signal: { name: "paid", signalId: "hook" } };
     await errorOf(runtime.runWorkflow(order, undefined, options));
     expect((await runtime.startWorkflow(order, undefined, options)).started).toBe(false);
+    const { unhandledMessages, startedAt } = await runtime.getRun("o").describe();
+    expect(unhandledMessages).toMatchObject([{ index: 1, time: startedAt, needsNewId: true }]);
   });
 
   test("a failed run with unhandled messages needs attention beside the next run, until it is dismissed", async () => {
@@ -122,8 +124,8 @@ describeModes(CALL_MODES, (mode, test) => {
     expect(runs).toMatchObject([{ runNumber: 1, needsLook: "messages" }]);
     const failed = runtime.getRun("ada", { runNumber: 1 });
     expect((await failed.describe()).unhandledMessages).toEqual([
-      { kind: "signal", name: "pay", index: 2 },
-      { kind: "signal", name: "pay", index: 3 },
+      { kind: "signal", name: "pay", index: 2, time: expect.any(Number), needsNewId: false },
+      { kind: "signal", name: "pay", index: 3, time: expect.any(Number), needsNewId: false },
     ]);
     await failed.dismiss();
     expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
@@ -177,6 +179,146 @@ describeModes(CALL_MODES, (mode, test) => {
       expect(booked()).toEqual(before);
     });
   }
+
+  test("the first repetition after a restart is heard", async () => {
+    const { account, sender, booked } = openBank();
+    await using runtime = await openIn(mode, [account]);
+    const run = await sender(runtime).signal("first");
+    await sender(runtime).signal("s");
+    await run.terminate();
+    await runtime.restart();
+    await sender(runtime).signal("s");
+    await runtime.sleep("2m");
+    expect(booked()).toEqual(["s"]);
+  });
+
+  for (const state of ["continuing", "paused"]) {
+    test(`a handler that could not act before its ${state} run was cancelled frees its id`, async () => {
+      const credited: unknown[] = [];
+      const till = defineWorkflow({ name: "till", version: 1 }, async (ctx) => {
+        const handle = async (scoped: WorkflowContext, id: unknown): Promise<void> => {
+          await scoped.step("credit", () => void credited.push(id));
+          await scoped.sleep("10s");
+        };
+        ctx.onSignal("pay", { exclusive: state === "continuing", handle });
+        await ctx.sleep("2s");
+        return ctx.continueAsNew();
+      });
+      await using runtime = await openIn(mode, [till]);
+      const send = (id: string) =>
+        runtime.startWorkflow(till, undefined, {
+          workflowId: "t",
+          signal: { name: "pay", payload: id, signalId: id },
+        });
+      const run = await send("x");
+      await runtime.sleep("1s");
+      if (state === "paused") await run.pause();
+      for (const id of "yz") await send(id);
+      await runtime.sleep("2s");
+      await run.cancel();
+      await runtime.sleep("1s");
+      expect(credited).toEqual(["x"]);
+      for (const id of "xyz") await send(id);
+      await runtime.sleep("30s");
+      expect(credited).toEqual(["x", "y", "z"]);
+    });
+  }
+
+  for (const forks of [1, 2]) {
+    test(`the id of a waiting update that ${forks} forks have dropped is free`, async () => {
+      const { account, sender, booked } = openBank();
+      await using runtime = await openIn(mode, [account]);
+      const run = await sender(runtime).signal("first");
+      await run.startUpdate("pay", { input: "u", updateId: "u" });
+      for (let count = 0; count < forks; count += 1) {
+        await runtime.getRun("ada")[count === 0 ? "cancel" : "terminate"]();
+        await runtime.sleep("1s");
+        await runtime.getRun("ada").fork();
+        await runtime.sleep("1s");
+      }
+      expect([await sender(runtime).update("u"), await sender(runtime).update("u")]).toEqual([
+        "u",
+        "u",
+      ]);
+      expect(booked()).toEqual(["first", "u"]);
+    });
+  }
+
+  test("a fork keeps the id of a dropped update whose handler had started, also without its source", async () => {
+    const { account, sender } = openBank();
+    await using runtime = await openIn(mode, [account]);
+    const run = await runtime.startWorkflow(account, undefined, { workflowId: "ada" });
+    await run.startUpdate("pay", { input: "u", updateId: "u" });
+    await run.cancel();
+    await runtime.sleep("1s");
+    await run.fork();
+    await runtime.getRun("ada", { runNumber: 1 }).delete();
+    expect((await errorOf(sender(runtime).update("u"))).code).toBe("ERR_UPDATE_FAILED");
+  });
+
+  test("a copy under another id leaves the messages owed, and is refused once one is accepted again", async () => {
+    const { account, sender, broken } = openBank();
+    await using runtime = await openIn(mode, [account]);
+    for (const id of ["bad", "s"]) await sender(runtime).signal(id);
+    await runtime.sleep("2m");
+    broken.clear();
+    await runtime.startWorkflow(account, undefined, { workflowId: "ada", ifClosed: "startNew" });
+    const failed = runtime.getRun("ada", { runNumber: 1 });
+    await failed.fork({ workflowId: "copy" });
+    expect((await failed.describe()).unhandledMessages).toMatchObject([{ index: 2 }]);
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, messages: 1 });
+    await sender(runtime).signal("s");
+    const { message } = await errorOf(failed.fork({ workflowId: "other" }));
+    expect(message).toContain("one of its signals was sent again to run 2");
+  });
+
+  for (const code of ["ERR_HANDLER_NOT_FOUND", "ERR_UPDATE_REFUSED"]) {
+    test(`an update with start that got ${code} can be repeated, and a fork keeps the new result`, async () => {
+      const late = defineWorkflow({ name: "late", version: 1 }, async (ctx) => {
+        let count = 0;
+        let isOpen = false;
+        const validate = (): void => {
+          if (!isOpen) throw new Error("not open");
+        };
+        if (code === "ERR_HANDLER_NOT_FOUND") await ctx.sleep("1s");
+        ctx.onUpdate("add", { validate, handle: () => (count += 1) });
+        await ctx.sleep("1s");
+        isOpen = true;
+        await ctx.waitForSignal("close");
+      });
+      await using runtime = await openIn(mode, [late]);
+      const add = () => runtime.updateWithStart(late, { workflowId: "l", updateId: "x" }, "add");
+      expect((await errorOf(add())).code).toBe(code);
+      await runtime.sleep("5s");
+      expect([await add(), await add()]).toEqual([1, 1]);
+      await runtime.getRun("l").terminate();
+      await runtime.getRun("l").fork();
+      expect(await add()).toBe(1);
+    });
+  }
+
+  test("a query and an update wait for the next run if the handlers' scope has returned", async () => {
+    const shift = defineWorkflow({ name: "shift", version: 1 }, async (ctx, seen: unknown[]) => {
+      ctx.onQuery("seen", () => seen);
+      await ctx.scope("shift", async (scoped) => {
+        scoped.onUpdate("count", { handle: () => seen.length });
+        scoped.onSignal("pay", async (inner, id) => {
+          seen.push(id);
+          if (id === "slow") await inner.sleep("3s");
+        });
+        await scoped.condition(() => seen.at(-1) === "slow" && ctx.runNumber === 1);
+      });
+      return ctx.continueAsNew(seen);
+    });
+    await using runtime = await openIn(mode, [shift]);
+    await runtime.startWorkflow(shift, [], { workflowId: "s" });
+    const run = runtime.getRun("s");
+    for (const id of ["slow", "next"]) await run.signal("pay", id);
+    expect(await Promise.all([run.query("seen"), run.update("count")])).toEqual([
+      ["slow", "next"],
+      2,
+    ]);
+  });
 
   test("a run whose history is full of waiting messages needs attention, and gets the signal that it waits for", async () => {
     const { account, sender, booked } = openBank();

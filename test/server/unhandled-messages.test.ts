@@ -23,6 +23,8 @@ test("a failed run with unhandled messages is a cause of its own after the next 
   expect(owedTexts(run)).toEqual([
     "Has not handled: signal paid (event 1). Handle them with: raftwork fork 'a' --run 1. Or send them again, then: raftwork dismiss 'a' --run 1",
   ]);
+  const unhandledMessages = run.unhandledMessages.map((one) => ({ ...one, needsNewId: true }));
+  expect(owedTexts({ ...run, unhandledMessages })[0]).toContain("(event 1, needs a new id");
   const causes = async () => (await served.get<CausesAnswer>("/causes")).body.causes;
   const found = await causes();
   expect(found).toMatchObject([{ reason: "messages", count: 1 }]);

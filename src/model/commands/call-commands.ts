@@ -218,6 +218,8 @@ export interface ReasonedCall extends CallRef {
 /** Requests cancellation of a run. */
 export interface Cancel extends ReasonedCall {
   readonly type: "Cancel";
+  /** Set by apply: the function has got the events from this seq on only together with the Cancel. @defaultValue none */
+  readonly heldFrom?: number | undefined;
 }
 
 /** Ends a run immediately, at a caller's request. */
@@ -298,7 +300,7 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
     }),
   }),
   Update: tableForm(11, "Update", { ...MESSAGE_FIELDS, isUnvalidated: MESSAGE_FIELDS.keepId }),
-  Cancel: tableForm(15, "Cancel", REASONED_FIELDS),
+  Cancel: tableForm(15, "Cancel", { ...REASONED_FIELDS, heldFrom: optional(uint64) }),
   Terminate: commandForm(16, "terminate", {
     message: raftwork.Terminate,
     toWire: terminateToWire,

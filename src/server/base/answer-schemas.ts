@@ -206,7 +206,13 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   forkedTo: v.nullable(v.object(runName)),
   owedCompensations: v.array(v.string()),
   unhandledMessages: v.array(
-    v.object({ kind: v.picklist(["signal", "update"]), name: v.string(), index: v.number() }),
+    v.object({
+      kind: v.picklist(["signal", "update"]),
+      name: v.string(),
+      index: v.number(),
+      time: v.number(),
+      needsNewId: v.boolean(),
+    }),
   ),
   keptAfterFailure: v.array(v.string()),
   stack,

@@ -42,6 +42,7 @@ import type { HistoryLimits } from "../../model/base/limits.ts";
 import { REPLAY_RULES, rulesAt } from "../../model/base/replay-rules.ts";
 import {
   type CallCommand,
+  type Command,
   encodeCommand,
   type Outcome,
   type RunFork,
@@ -99,6 +100,7 @@ import {
 import type { Forwarded } from "./leader-link.ts";
 import { type PromiseCallOptions, settlePromise } from "./promise-calls.ts";
 import {
+  type Accept,
   acceptCall,
   type CallDependencies,
   ProposedCall,
@@ -503,7 +505,7 @@ export class GroupCalls implements WorkflowService {
     return this.#propose<void>(bounds, {
       encode: (knownLevel) => encodeCall(command, knownLevel),
       request: command,
-      accept: this.#acceptOf(command),
+      acceptOf: () => this.#acceptOf(command),
       name: `${called.name} of ${JSON.stringify(command.workflowId)}`,
       answer: (result) => {
         checkCallResult({ ...called, limits: historyLimits }, result, applyLoop.machine);
@@ -512,7 +514,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   /** Returns how this node takes its own call if it leads; undefined if the call is simply proposed. */
-  #acceptOf(call: CallCommand | RunStart): ProposedCallOptions<never>["accept"] {
+  #acceptOf(call: Command): Accept | undefined {
     return hasUpdate(call) || this.unhandled.concerns(call)
       ? (encoded) => this.accept(encoded)
       : undefined;
@@ -593,7 +595,7 @@ interface StartCallOptions {
   readonly historyLimits: HistoryLimits;
   readonly scheduler: Scheduler;
   readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
-  readonly acceptOf: (start: RunStart) => ProposedCallOptions<never>["accept"];
+  readonly acceptOf: (call: Command) => Accept | undefined;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
@@ -687,7 +689,7 @@ async function startOrJoin(
       request,
       name,
       encode: (knownLevel) => start.encode(knownLevel),
-      accept: acceptOf(request),
+      acceptOf: () => acceptOf(request),
       answer: (outcome) => outcome,
     });
     if (result.type !== "start" || result.outcome !== "closing") return start.answer(result);

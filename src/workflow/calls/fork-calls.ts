@@ -55,13 +55,14 @@ import { type ForkPlan, owedCompensations, planFork, repeatedKeys } from "./fork
 import {
   ancestorsOf,
   asReplaced,
+  checkCopy,
   checkOtherForks,
   checkSuccessor,
   isRepaired,
   relativesOf,
 } from "./fork-relatives.ts";
 import { sagaOf } from "./fork-undo.ts";
-import type { ProposedCallOptions } from "./proposed-call.ts";
+import type { Accept, ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
 export interface ForkCallOptions {
@@ -76,6 +77,7 @@ export interface ForkCallOptions {
   /** Resolves when everything acknowledged before is applied here. */
   readonly caughtUp: () => Promise<void>;
   readonly scheduler: Scheduler;
+  readonly acceptOf: (fork: RunFork) => Accept | undefined;
   readonly propose: (
     bounds: CallBounds,
     options: ProposedCallOptions<CommandResult>,
@@ -133,6 +135,7 @@ export async function forkRun(
       const source = foundRun(options.applyLoop.machine, target);
       const relatives = await relativesOf(source, request, options);
       if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
+      else await checkCopy(source, request, options);
       const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
       const command = { ...prepared.command, relatives };
       const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
@@ -181,6 +184,7 @@ export async function previewFork(
   if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
   else if (options.applyLoop.machine.activeRun(workflowId) !== undefined)
     throw new WorkflowAlreadyStartedError({ workflowId, status: "running" });
+  else await checkCopy(run, request, options);
   const requestId = options.ids.id16();
   const { events, plan, command } = await prepareFork(
     run,
@@ -367,7 +371,7 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
 function proposeFork(
   prepared: PreparedFork,
   bounds: CallBounds,
-  { propose, applyLoop, logger, nodeId }: ForkCallOptions,
+  { propose, acceptOf, applyLoop, logger, nodeId }: ForkCallOptions,
 ): Promise<RunName> {
   const { command } = prepared;
   const { workflowId, requestId, start } = command;
@@ -378,6 +382,7 @@ function proposeFork(
           forkAt({ ...prepared, command: { ...command, start: { ...start, trace } } }, level),
         ),
       request: { type: "RunStart", workflowId, requestId },
+      acceptOf: () => acceptOf(command),
       name: `fork of ${JSON.stringify(start.forkedFrom.workflowId)}`,
       answer: (answer) => answer,
     });

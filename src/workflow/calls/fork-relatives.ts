@@ -4,6 +4,7 @@ import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { ForkOrigin } from "../../model/commands/command.ts";
+import { RUN_FLAGS } from "../../model/run-record.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
@@ -126,6 +127,27 @@ export async function checkOtherForks(run: RunView, options: RelativesOptions): 
       from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
   }
+  await checkResent(run, forks, options);
+}
+
+/** Checks that a copy under another workflow id handles no message whose id the run has given back. */
+export async function checkCopy(
+  run: RunView,
+  { from }: ForkRequest,
+  options: RelativesOptions,
+): Promise<void> {
+  const isResumed = run.forkedTo?.workflowId === run.workflowId;
+  if (from === null && run.flags & RUN_FLAGS.freedIds && !isResumed)
+    await checkResent(run, new Set(), options);
+}
+
+/** @throws {ForkRefusedError} when a later run, other than these forks, has accepted one of the run's messages. */
+async function checkResent(
+  run: RunView,
+  forks: ReadonlySet<number>,
+  { applyLoop, reader }: RelativesOptions,
+): Promise<void> {
+  const { workflowId } = run;
   for (const { seq: index, signalId, updateId } of (await readSourceHistory(run, reader)).events) {
     const [type, requestId] = updateId
       ? (["Update", updateId] as const)

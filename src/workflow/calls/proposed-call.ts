@@ -62,9 +62,12 @@ export interface ProposedCallOptions<T> {
   readonly request: RequestName | null;
   /** Maps the result to the answer, or throws the call's error. */
   readonly answer: (result: CommandResult) => T;
-  /** Handles the call when this node leads. @defaultValue it is proposed */
-  readonly accept?: ((command: Uint8Array) => Promise<Forwarded>) | undefined;
+  /** Asked at each attempt, because only a leader knows how it must take the call. @defaultValue it is proposed */
+  readonly acceptOf?: (() => Accept | undefined) | undefined;
 }
+
+/** Handles a call on the leader. */
+export type Accept = (command: Uint8Array) => Promise<Forwarded>;
 
 /** Delay before a retry, in ms. After a failed leadership transfer the same leader continues, so no new leader is announced. */
 const RETRY_DELAY_MS = 10;
@@ -105,11 +108,11 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   start(): void {
     const call = this.#call;
     const dependencies = this.#dependencies;
-    const { accept } = this.#options;
     const command = this.#command;
     if (call.isOver) return;
     const { term, leaderReplicaId } = dependencies.applyLoop;
-    if (term !== null && accept !== undefined) {
+    const accept = term === null ? undefined : this.#options.acceptOf?.();
+    if (accept !== undefined) {
       this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
@@ -146,11 +149,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   timedOut(): Error {
     const dependencies = this.#dependencies;
-    const { name, request, accept } = this.#options;
+    const { name, request, acceptOf } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
     const { applyLoop, log } = dependencies;
-    if (accept === undefined || applyLoop.leaderReplicaId === 0) return new NoQuorumError(log);
+    if (acceptOf?.() === undefined || applyLoop.leaderReplicaId === 0)
+      return new NoQuorumError(log);
     // The leader refuses an update that it cannot validate yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
     const advice =

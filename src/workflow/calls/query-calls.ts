@@ -17,6 +17,7 @@ import {
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
+import { takesLink } from "../../machine/calls.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
@@ -177,8 +178,7 @@ export class QueryCalls {
     const newest = applyLoop.machine.findRun(workflowId);
     if (newest?.status === "running") {
       const start = reader.eventAt(newest, 0)?.command;
-      const links = start?.type === "RunStart" ? start.forkedFrom?.inherited : undefined;
-      if (links?.linkedRuns.includes(runNumber) && !links.spentLinks.includes(key)) return newest;
+      if (start?.type === "RunStart" && takesLink(start, runNumber, key)) return newest;
     }
     if (maker === undefined) throw new PromiseNotFoundError();
     throw new RunEndedError({ workflowId, call: `settlement of ${key}`, status: maker.status });

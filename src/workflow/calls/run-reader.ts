@@ -192,7 +192,11 @@ export class RunReader {
         if (command.type === "RunStart") lastStart = joinedStart(lastStart ?? command, command);
         if ((command.type === "Signal" || command.type === "Update") && unhandled.has(event.seq)) {
           const kind = command.type === "Signal" ? "signal" : "update";
-          unhandledMessages.push({ kind, name: command.name, index: event.seq });
+          const { seq: index, machineTime: time } = event;
+          const first = command.keepId === true ? applyLoop.machine.requestResult(command) : null;
+          const needsNewId =
+            first?.type === "call" && first.outcome === "done" && first.runNumber === runNumber;
+          unhandledMessages.push({ kind, name: command.name, index, time, needsNewId });
         }
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
           noteVariable(variables, command.key, command.outcome.payload);

@@ -1,7 +1,7 @@
 /**
  * UnhandledCalls is the leader's side of machine/unhandled.ts. It replays a run that was cut short, to find the messages that it has not
- * handled: at once if the run may need attention for them, and otherwise when one of its ids is sent again. It also lets a signal into a
- * history that waiting messages have filled, if the run waits for it.
+ * handled: at once if the run may need attention for them, and otherwise when one of its ids is sent again or it is forked. It also lets a
+ * signal into a history that waiting messages have filled, if the run waits for it.
  */
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
@@ -9,7 +9,12 @@ import { mayHoldUnhandled } from "../../machine/unhandled.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { historyLimitStatus } from "../../model/base/limits.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
-import { type Command, encodeCommand, type Signal } from "../../model/commands/command.ts";
+import {
+  type Command,
+  encodeCommand,
+  type Signal,
+  type Update,
+} from "../../model/commands/command.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import { outcomeOfEnd } from "../execution/run-ending.ts";
 import type { CallDependencies } from "./proposed-call.ts";
@@ -33,15 +38,19 @@ export class UnhandledCalls {
 
   /** True if a call must go through `admit` before it is proposed. */
   concerns(call: Command): boolean {
-    return this.#holderOf(call) !== undefined || this.#isFull(call);
+    return this.#isTooEarly(call) || this.#holderOf(call) !== undefined || this.#isFull(call);
   }
 
   /** Resolves with the call to propose. Never rejects. */
   async admit<C extends Command>(call: C): Promise<C> {
-    const holder = this.#holderOf(call);
-    if (holder !== undefined) await this.#freeIds(holder);
-    if (!this.#isFull(call)) return call;
     const { applyLoop, engine } = this.#options;
+    if (this.#isTooEarly(call)) await applyLoop.caughtUp().catch(() => null);
+    const holder = this.#holderOf(call);
+    const mayHold =
+      holder &&
+      (call.type !== "RunFork" || (await this.#queries.hasMessages(holder).catch(() => false)));
+    if (holder && mayHold) await this.#freeIds(holder);
+    if (!this.#isFull(call)) return call;
     const run = applyLoop.machine.targetRun(call);
     // The messages that wait do not count, as for the run's own operations. Its limit holds for the rest.
     const fits = ({ signals, run: size }: RunExecutor): boolean => {
@@ -85,12 +94,23 @@ export class UnhandledCalls {
     );
   }
 
+  /** True if a new leader may not have applied the end of the run that has the id of a call's message. */
+  #isTooEarly(call: Command): boolean {
+    const { term, dispatchTerm } = this.#options.applyLoop;
+    return term !== dispatchTerm && messageWithId(call) !== undefined;
+  }
+
   /** Returns the ended run that has accepted the id of a call's message, if it may not have handled it. */
   #holderOf(call: Command): RunView | undefined {
     const { machine } = this.#options.applyLoop;
-    const message = call.type === "RunStart" ? firstMessage(call) : call;
-    if ((message?.type !== "Signal" && message?.type !== "Update") || !message.keepId)
-      return undefined;
+    if (call.type === "RunFork") {
+      // A fork retains the ids of the cancelled updates that it drops, unless they are free.
+      const { workflowId, runNumber } = call.start.forkedFrom;
+      const source = machine.findRun(workflowId, runNumber);
+      return source?.cancelRequested === true && this.#isOpen(source) ? source : undefined;
+    }
+    const message = messageWithId(call);
+    if (message === undefined) return undefined;
     const first = machine.requestResult(message);
     if (first?.type !== "call" || first.outcome !== "done") return undefined;
     const run = machine.findRun(message.workflowId, first.runNumber);
@@ -138,6 +158,13 @@ export class UnhandledCalls {
       );
     }
   }
+}
+
+/** Returns the signal or update of a call, if its sender has chosen the id. */
+function messageWithId(call: Command): Signal | Update | undefined {
+  const message = call.type === "RunStart" ? firstMessage(call) : call;
+  const isMessage = message?.type === "Signal" || message?.type === "Update";
+  return isMessage && message.keepId === true ? message : undefined;
 }
 
 /** Upper limit for the size of a Signal without its payload. */

@@ -71,8 +71,9 @@ export class UpdateCalls {
       return requestId !== undefined && this.await({ ...update, requestId }, call, isCaughtUp);
     }
     const isRunning = run?.status === "running";
-    if (!isCaughtUp && !isRunning && (answerSeq === undefined || run?.cancelRequested)) {
-      // The id may be free, and a later run may have accepted it through another node.
+    const isCutShort = !isRunning && (answerSeq === undefined || run?.cancelRequested === true);
+    if (!isCaughtUp && (isCutShort || record.outcome !== "done")) {
+      // The id may be free, and may have been accepted again through another node.
       const again = (): void => {
         if (!call.isOver && !this.await(update, call, true))
           call.reject(endedWithoutResult(update));

@@ -306,7 +306,8 @@ export class Delivery {
     this.#lastSent = seq;
     this.#executor.follows = seq;
     if (command.type === "Cancel") {
-      this.#call.cancelled(new CancelledError({ what: "The run", reason: command.reason }), place);
+      const error = new CancelledError({ what: "The run", reason: command.reason });
+      this.#call.cancelled(error, { ...place, heldFrom: command.heldFrom });
     } else if (!continuation.defer(command, place)) {
       deliverMessage(this.#executor, command, place);
       if (command.type === "Update" && seq === 1) void maybeRefuseFirst(this.#executor, command);

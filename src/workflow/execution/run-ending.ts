@@ -323,20 +323,29 @@ export class Continuation {
     );
   }
 
-  /** True while messages are kept for the next run. */
+  /** True while messages that have no handler are kept for the next run. */
+  get isLeaving(): boolean {
+    return this.#next !== null && !this.#isAwaited();
+  }
+
+  /** True while all messages are kept for the next run. */
   get defers(): boolean {
-    if (this.#next === null || this.#isAwaited()) return false;
-    return this.#next.isCopy === true || !this.#isSleeping();
+    return this.isLeaving && (this.#next?.isCopy === true || !this.#isSleeping());
   }
 
   /** True if the function is about to continue as new and has a message that only the next run will reflect. */
   get isBehind(): boolean {
-    return this.#aside.some(({ message }) => message !== null) && this.defers;
+    const { signals } = this.#executor;
+    const isMissed = ({ message }: Deferred): boolean =>
+      message !== null &&
+      (signals.hadHandler(message.name, message.type === "Signal" ? "signal" : "update") ||
+        this.defers);
+    return this.isLeaving && this.#aside.some(isMissed);
   }
 
   /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
   defer(message: Signal | Update, place: EventPosition): boolean {
-    if (this.#next === null || this.#isAwaited() || this.#maybeTakeLate(message)) return false;
+    if (!this.isLeaving || this.#maybeTakeLate(message)) return false;
     this.#aside.push({ ...place, message });
     return true;
   }

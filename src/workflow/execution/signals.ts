@@ -25,6 +25,8 @@ export interface EventPosition {
   readonly behind: number;
   /** Its size in the history. */
   readonly bytes?: number | undefined;
+  /** As in a Cancel. */
+  readonly heldFrom?: number | undefined;
 }
 
 /** One signal or update that has been received. */
@@ -82,6 +84,8 @@ interface Mailbox {
   buffered: ReceivedSignal[];
   waits: Operation[];
   handler: SignalHandler | null;
+  /** True once a handler has been registered. */
+  hadHandler?: true;
   /** Set if the mailbox has only the messages that waited when its handler's scope ended. Keeps that scope in its parent until it is empty. */
   readonly keeper?: Scope;
 }
@@ -169,6 +173,11 @@ export class Signals {
   handlerOf(name: string, kind: MessageKind): SignalHandler | null {
     const box = this.#boxes.get(keyOf(name, kind));
     return box === undefined ? null : this.#handlerOf(box);
+  }
+
+  /** True if a name has a handler, or had one in a scope that has ended. */
+  hadHandler(name: string, kind: MessageKind): boolean {
+    return this.#boxes.get(keyOf(name, kind))?.hadHandler === true;
   }
 
   /** Names that have a handler, in alphabetical order. */
@@ -267,6 +276,7 @@ export class Signals {
       });
     }
     box.handler = handler;
+    box.hadHandler = true;
     this.#handlers += 1;
     if (box.buffered.length > 0) void this.#deliverBuffered(box, handler);
   }

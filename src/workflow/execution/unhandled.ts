@@ -11,8 +11,8 @@ export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] 
 }
 
 /**
- * Calls a handler. If its scope is already cancelled, and it throws that cancellation before any further event, it has had no effect.
- * The promise is only observed, so the order of the run's microtasks stays as it is.
+ * Calls a handler. It has had no effect if it throws a cancellation before any further event, or at a Cancel that came together
+ * with its call. The promise is only observed, so the order of the run's microtasks stays as it is.
  */
 export function callHandler<T>(
   executor: RunExecutor,
@@ -20,11 +20,13 @@ export function callHandler<T>(
   { seq }: EventPosition,
   call: () => T,
 ): T {
-  if (scope.cancelledBy === null) return call();
+  if (scope.cancelledBy === null && !executor.run.cancelRequested) return call();
   const { consumedThrough, signals } = executor;
   const result = call();
   Promise.resolve(result).catch((error: unknown) => {
-    if (executor.consumedThrough === consumedThrough && error === scope.cancelledBy)
+    const { seq: cancelSeq, heldFrom = Infinity } = executor.continuation.consumedCancel ?? {};
+    const isHeld = executor.consumedThrough === cancelSeq && consumedThrough >= heldFrom;
+    if ((isHeld || executor.consumedThrough === consumedThrough) && error === scope.cancelledBy)
       (signals.cancelledCalls ??= []).push(seq);
   });
   return result;

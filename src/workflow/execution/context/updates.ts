@@ -227,7 +227,9 @@ export function validateUpdate(
   const handler = executor.signals.handlerOf(name, "update");
   // A function that has not started yet may still register the handler.
   if (handler === null && executor.call.isCalled) {
-    if (isOpeningVariables(executor)) return QUERY_NEXT_RUN;
+    const isForNext =
+      executor.continuation.isLeaving && executor.signals.hadHandler(name, "update");
+    if (isForNext || isOpeningVariables(executor)) return QUERY_NEXT_RUN;
     throw handlerNotFound(executor, name);
   }
   // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
