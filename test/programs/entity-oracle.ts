@@ -120,8 +120,10 @@ class EntityOracle {
     const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND") && sent.bookings.size === 0;
     if (isTurnedAway && this.#mayLackHandler(holders))
       return void this.exemptions.add("an update found no handler");
-    // No run had accepted it, so its repetition is its first acceptance.
-    if (run === undefined) return this.#checkFree(sent);
+    const isRefusedFirst =
+      sent.errors.has("ERR_HANDLER_NOT_FOUND") && holders.every((one) => indexIn(one, id) === 1);
+    // No run had accepted it, or only with its start and without a handler, so its repetition is its first acceptance.
+    if (run === undefined || isRefusedFirst) return this.#checkFree(sent);
     const where = `${id} in ${runName(run)}, ${run.status}`;
     if (rest.called.has(id)) {
       if (isCutShort(run) || cancelOf(run) !== undefined)
