@@ -153,7 +153,7 @@ test("the log names the remedies for a run that changed code has blocked", async
       }
       await runtime.close();
     }`).ended;
-  expect(stderr).toMatch(/ctx\.patched.*new version.*terminate.*empty data directory/);
+  expect(stderr).toMatch(/ctx\.isPatched.*new version.*terminate.*empty data directory/);
 });
 
 const RETRIED = `const retried = defineWorkflow({ name: "retried", version: 1 }, async (ctx) => {

@@ -14,7 +14,7 @@ import type { ForkInheritance, ForkOrigin, Outcome } from "../../model/commands/
 import { keyOwnerIn, shapeOf } from "../../model/commands/fork-checks.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
-import { ForkCheck } from "./fork-check.ts";
+import { ForkCheck, type Mismatch } from "./fork-check.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
@@ -51,6 +51,7 @@ export class ForkMemory {
   readonly check: ForkCheck | null;
   /** Seq of the first kept event, or of the first that is not copied. A fork from there keeps no result. */
   #keptFrom: number;
+  #mismatch: Mismatch | null = null;
   /** Shapes of the keys that were warned of. */
   readonly #warned = new Set<string>();
   readonly #owners: ForkOrigin["dice"];
@@ -181,8 +182,10 @@ export class ForkMemory {
 
   /** Removes and returns the oldest held outcome whose operation is pending; null if there is none. Blocks the run at a mismatch. */
   take(): RunEvent | null {
-    const mismatch = this.check?.check() ?? null;
+    const mismatch = (this.#mismatch ??= this.check?.check() ?? null);
     if (mismatch !== null) {
+      // The other nodes need the marker's record to get here too. Nothing else is dispatched before it.
+      if (this.#executor.hasUnrecordedPatch) return null;
       const { workflowId } = this.#executor.run;
       this.#executor.block(
         new ForkMismatchError({ workflowId, ...mismatch, from: this.#keptFrom }),
