@@ -30,6 +30,7 @@ export const EXEMPTIONS = [
   "an added compensation may have undone a step of unknown outcome",
   "an added compensation of a failed step was taken for that of another",
   "a fork warned that it had not reached the step",
+  "new code skipped the call that had failed",
   "a child started over",
   "the user chose to repeat",
   "no history tells two calls apart",
@@ -529,8 +530,23 @@ class Facts {
     return (
       runName(first.run) !== runName(second.run) &&
       (this.excuses("a child started over", this.#startsOver(first, second)) ||
-        this.excuses("the user chose to repeat", this.#mayRepeat(first)))
+        this.excuses("the user chose to repeat", this.#mayRepeat(first)) ||
+        this.excuses(
+          "new code skipped the call that had failed",
+          this.#takesFailedKey(first, second),
+        ))
     );
+  }
+
+  /** Under a new marker the fork has left a failed call out, so the next of that name has its key. Nothing shows that before it runs. */
+  #takesFailedKey(first: Attempt, second: Attempt): boolean {
+    const hasMarker = (run: RunRef): boolean =>
+      this.run(run).history.some(({ key }) => key?.startsWith("patch:"));
+    const isSkipped = ({ run, operation, site }: Attempt): boolean =>
+      runName(run) === runName(first.run) &&
+      operation === second.operation &&
+      !this.ledger.notesOf(second.run).calls.has(site.path);
+    return hasMarker(second.run) && !hasMarker(first.run) && this.ledger.attempts.some(isSkipped);
   }
 
   endsBlocked(run: RunRef): boolean {

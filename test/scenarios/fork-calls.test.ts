@@ -647,6 +647,40 @@ describeModes(MODES, (mode, test) => {
     });
   }
 
+  test("fork: a retry that was in flight at a cancellation keeps its idempotency key", async () => {
+    const story = new Story("cancel");
+    const charge = async (step: StepContext): Promise<void> => {
+      if (step.attempt === 1) throw new Error("busy");
+      story.act("charge")(step);
+      if (story.broken.size === 0) return;
+      await story.runtime.getRun("w").cancel();
+      await story.runtime.sleep("1h");
+    };
+    await using _ = await story.fail(mode, (ctx) => ctx.step("charge", charge));
+    expect(await story.repair()).toBe("completed");
+    expect(story.text).toBe("charge");
+  });
+
+  test("fork: from a compensation that a terminated fork still owes retries it", async () => {
+    const story = new Story("ship", "refund");
+    const compensate = async (_result: unknown, step: StepContext): Promise<void> => {
+      if (story.broken.has("slow")) await story.runtime.sleep("1h");
+      story.act("refund")(step);
+    };
+    await using runtime = await story.fail(mode, (ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("charge", story.act("charge"), { ...ONCE, compensate });
+        await story.step(saga, "ship");
+      }),
+    );
+    const from = "order#0/undo#0/step:charge#0";
+    story.broken.add("slow");
+    await (await runtime.getRun("w").fork({ from })).terminate();
+    expect((await runtime.getRun("w").describe()).owedCompensations).toEqual([from]);
+    expect(await story.repair({ from })).toBe("failed");
+    expect(story.text).toBe("charge, refund");
+  });
+
   test("fork: from a compensation that is owed retries it once, and nothing else", async () => {
     const story = new Story("ship", "refund");
     await using runtime = await story.fail(mode, async (ctx) => {

@@ -283,7 +283,9 @@ async function prepareFork(
   const all = status === run.status ? read : [...read, terminationAt(read.length)];
   const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);
   // The retry of a compensation keeps what came after it, as a fork without `from` does.
-  const isRetry = owedCompensations(events).some(({ key }) => key === asked.from);
+  const isInHistory = owedCompensations(events).some(({ key }) => key === asked.from);
+  // A fork that ended before it had retried one still owes it, and gets there by default.
+  const isRetry = isInHistory || run.owed?.some((key) => key === asked.from) === true;
   const request = isRetry ? { ...asked, from: null } : asked;
   if (isRetry && isSuccessor) await checkOtherForks(run, options);
   const isDefault = request.from === null;
@@ -306,7 +308,7 @@ async function prepareFork(
     repaired,
     answeredBefore,
   };
-  const plan = planFork(source, { ...asked, hasSameInput });
+  const plan = planFork(source, { ...(isInHistory ? asked : request), hasSameInput });
   const runId = options.ids.id16();
   const command = commandOf({ run, start, events, plan, request, runId, hasSameInput }, options);
   const keepsOutcomes = plan.kept.some(({ type, key }) => key !== "" && type !== "ChildEnded");

@@ -453,8 +453,8 @@ function unfinishedSteps(
     else if (type === "StepAttemptFailed" && seq > copiedThrough) steps.set(key, "retrying");
     else if (type === "Checkpoint" && (failure?.code === "ERR_STEP_FAILED" || steps.has(key)))
       steps.set(key, "failed");
-    else if (seq >= place && isScopeTimeout(event)) {
-      // The timeout of a scope cuts an attempt off without a record.
+    else if (seq >= place && (type === "Cancel" || isScopeTimeout(event))) {
+      // A cancellation cuts an attempt off without a record. That of the run has no key.
       for (const [step, state] of steps)
         if (state === "retrying" && step.startsWith(timedScope(key))) steps.set(step, "unknown");
     }
