@@ -65,8 +65,8 @@ export function supersede(newest: RunView | null | undefined, changes: BatchChan
 /**
  * Divides what a run owes between it and its fork. `carried` are the events that the fork has, and `later` those after the copied ones.
  *
- * The run keeps a compensation if the fork does not have the step that it undoes. The fork owes one whose failure it has, or among whose
- * siblings it resumes. Any other belongs to a saga that the fork continues, and is owed again if it fails again.
+ * The run keeps a compensation if the fork does not have the step that it undoes. The fork owes one whose failure it has, and all others if
+ * it resumes at a compensation. Any other belongs to a saga that the fork continues, and is owed again if it fails again.
  */
 export function divideOwed(
   owed: readonly string[],
@@ -82,9 +82,11 @@ export function divideOwed(
   }
   const [next] = later;
   const resumesIn = next !== undefined && "key" in next ? scopeOfKey(next.key) : undefined;
-  const isOfFork = (key: string): boolean => has.has(key) || scopeOfKey(key) === resumesIn;
   // A compensation that names no step stands for its whole saga.
   const isLeft = (key: string): boolean => !has.has(undone.get(key) ?? pathsAround(key)[1] ?? "");
+  const isCleaningUp = owed.some((key) => scopeOfKey(key) === resumesIn);
+  const isOfFork = (key: string): boolean =>
+    has.has(key) || scopeOfKey(key) === resumesIn || (isCleaningUp && !isLeft(key));
   return {
     source: owed.filter((key) => !isOfFork(key) && isLeft(key)),
     fork: owed.filter(isOfFork),

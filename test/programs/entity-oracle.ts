@@ -125,7 +125,8 @@ class EntityOracle {
     // No run had accepted it, or only with its start and without a handler, so its repetition is its first acceptance.
     if (run === undefined || isRefusedFirst) return this.#checkFree(sent);
     const where = `${id} in ${runName(run)}, ${run.status}`;
-    if (rest.called.has(id)) {
+    // Only the replay of a terminated run shows a call that a crash came before. The engine cannot tell it from one that has acted.
+    if (rest.called.has(id) || (run.status === "terminated" && sent.calledIn.has(run.runNumber))) {
       if (isCutShort(run) || cancelOf(run) !== undefined)
         this.exemptions.add("a handler was cut short");
       else if (!sent.hasFailed) ledger.violated("a handler finishes", where);

@@ -462,7 +462,9 @@ class Facts {
   /** The step took effect after its timeout, or was reported as of unknown outcome after a crash or a long wait. */
   isInDoubt(effect: Effect, within?: EndedRun): boolean {
     if (this.#isReceived(effect, within)) return false;
-    const attempts = this.#attemptsOf(effect);
+    const attempts = this.#attemptsOf(effect).filter(
+      ({ run }) => (within ?? this.run(run)) === this.run(run),
+    );
     const succeeded = attempts.filter(({ outcome }) => outcome === "succeeded");
     if (succeeded.every(({ lost }) => lost === "timeout")) return true;
     const { by } = effect;

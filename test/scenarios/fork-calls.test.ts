@@ -681,6 +681,25 @@ describeModes(MODES, (mode, test) => {
     expect(story.text).toBe("charge, refund");
   });
 
+  test("fork: still owes the later compensations if it ends before it reaches them", async () => {
+    const story = new Story("ship", "refund");
+    const compensate = async (_result: unknown, step: StepContext): Promise<void> => {
+      if (story.broken.has("slow")) await story.runtime.sleep("1h");
+      story.act("refund")(step);
+    };
+    const order = (ctx: WorkflowContext): Promise<unknown> =>
+      ctx.saga("order", async (saga) => {
+        await saga.step("charge", story.act("charge"), { ...ONCE, compensate });
+        await story.step(saga, "ship");
+      });
+    await using runtime = await story.fail(mode, (ctx) => each(() => order(ctx), ["ada", "bob"]));
+    const { owedCompensations } = await runtime.getRun("w").describe();
+    expect(owedCompensations).toHaveLength(2);
+    story.broken.add("slow");
+    await (await runtime.getRun("w").fork()).terminate();
+    expect(await runtime.getRun("w").describe()).toMatchObject({ owedCompensations });
+  });
+
   test("fork: from a compensation that is owed retries it once, and nothing else", async () => {
     const story = new Story("ship", "refund");
     await using runtime = await story.fail(mode, async (ctx) => {

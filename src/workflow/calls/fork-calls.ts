@@ -2,6 +2,7 @@
 
 import type { CallBounds, ForkRequest, RunTarget } from "../../api/service.ts";
 import {
+  ForkRefusedError,
   InvalidArgumentError,
   PayloadTooLargeError,
   WorkflowAlreadyStartedError,
@@ -284,8 +285,12 @@ async function prepareFork(
   const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);
   // The retry of a compensation keeps what came after it, as a fork without `from` does.
   const isInHistory = owedCompensations(events).some(({ key }) => key === asked.from);
-  // A fork that ended before it had retried one still owes it, and gets there by default.
+  // A fork that was stopped before it had retried one still owes it, and gets there by default.
   const isRetry = isInHistory || run.owed?.some((key) => key === asked.from) === true;
+  if (isRetry && !isInHistory && status !== "terminated" && status !== "timedOut") {
+    const unclear = `it ended without reaching ${asked.from}, which can only be undone by hand and dismissed`;
+    throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
+  }
   const request = isRetry ? { ...asked, from: null } : asked;
   if (isRetry && isSuccessor) await checkOtherForks(run, options);
   const isDefault = request.from === null;
