@@ -81,6 +81,8 @@ export class RunExecutor implements TurnTaker {
   readonly call: FunctionExecution;
   readonly #inspector: RunInspector;
   readonly #delivery: Delivery;
+  /** True for the run of all commands, which one value of a type that this node lacks must not block. */
+  readonly #passesValuesOn: boolean;
   // Created on first use: most runs need none of them.
   #queries: Queries | null = null;
   #conditions: Conditions | null = null;
@@ -122,6 +124,7 @@ export class RunExecutor implements TurnTaker {
     this.progress = progress;
     this.run = run;
     this.runId = runId;
+    this.#passesValuesOn = run.workflowName === COMMAND_NAME;
     this.settings = owner.settings;
     this.steps = steps;
     this.operations.root.afterFailure = steps.afterFailure;
@@ -589,11 +592,6 @@ export class RunExecutor implements TurnTaker {
   }
 
   // ---- private
-
-  /** True for the run of all commands, which one value of a type that this node lacks must not block. */
-  get #passesValuesOn(): boolean {
-    return this.run.workflowName === COMMAND_NAME;
-  }
 
   get #halted(): boolean {
     return this.#state === "blocked" || this.#state === "closed" || this.#state === "dropped";
