@@ -37,7 +37,10 @@ export class Chains {
     this.#sent.set(workflowId, [...sent, { seq, command }]);
     const next = this.#owed.get(workflowId)?.shift();
     if (next === undefined) return;
-    const isSame = Buffer.compare(encodeCommand(next), encodeCommand(command)) === 0;
+    // Apply notes in a Cancel which events of its own run the function has not got.
+    const asSent = (one: Sent): Uint8Array =>
+      encodeCommand(one.type === "Cancel" ? { ...one, heldFrom: undefined } : one);
+    const isSame = Buffer.compare(asSent(next), asSent(command)) === 0;
     expectRule(isSame, "what was sent goes on in its order", () => `${workflowId} ${seq}`);
   }
 
