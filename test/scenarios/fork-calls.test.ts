@@ -127,6 +127,20 @@ describeModes(MODES, (mode, test) => {
     expect(story.text).toBe("check bob, pay bob, check cyd, pay cyd, check ada");
   });
 
+  test("fork: the fork of a blocked fork is blocked too if a repeated step led to the result", async () => {
+    const story = new Story("check ada");
+    await using _ = await story.fail(mode, (ctx) =>
+      each(async (name) => {
+        await story.step(ctx, `check ${name}`);
+        await story.step(ctx, `status ${name}`, { afterFailure: "repeat" });
+        await story.step(ctx, `pay ${name}`);
+      }),
+    );
+    expect(await story.repair()).toMatch(/^ForkMismatchError/);
+    expect(await story.fork({ afterFailure: "keep" })).toMatch(/^ForkMismatchError/);
+    expect(story.text.match(/pay \w+/g)).toEqual(["pay bob", "pay cyd"]);
+  });
+
   test("fork: a blocked fork runs no clean-up, and the next fork replaces it", async () => {
     const story = new Story("check ada");
     const alarm = defineWorkflow({ name: "alarm", version: 1 }, async (ctx, _failed: unknown) => {

@@ -95,13 +95,20 @@ interface OldRun {
 /** An old call that names the one it follows by its key. */
 type Link = Omit<OldCall, "follows"> & { readonly follows: string | null };
 
+/** Returns the keys of the old calls of a fork that may have been blocked. Its own calls of these keys may be other calls, so the old ones count. */
+function unsettledKeys(run: OldRun): Set<string> {
+  return new Set(wasStopped(run) ? run.checks?.calls.map(({ key }) => key) : []);
+}
+
 /** Returns the calls of a run and of the runs before it, by key. */
-function linksOf({ events, checks }: OldRun): Map<string, Link> {
+function linksOf(run: OldRun): Map<string, Link> {
+  const { events, checks } = run;
+  const unsettled = unsettledKeys(run);
   const links = new Map<string, Link>();
   for (const call of checks?.calls ?? [])
     links.set(call.key, { ...call, follows: call.follows?.key ?? null });
   for (const { key, after, follows } of events) {
-    if (follows === null) continue;
+    if (follows === null || unsettled.has(key)) continue;
     const [before, turn] = [events[follows], events[after]];
     const isWait = turn?.type === "TimerFired" || turn?.type === "ChildEnded";
     const isCall = before?.type === "Checkpoint" || before?.type === "Sent";
@@ -174,8 +181,9 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     if (fates.get(key) === "kept") fates.set(key, "afterFailure");
   if ([...fates.values()].every((fate) => fate === "failed" || fate === "repeated"))
     return undefined;
-  const isOwn = ({ type, isForeign }: EventSummary): boolean =>
-    type !== "StepAttemptFailed" && !isForeign;
+  const unsettled = unsettledKeys(run);
+  const isOwn = ({ type, key, isForeign }: EventSummary): boolean =>
+    type !== "StepAttemptFailed" && !isForeign && !unsettled.has(key);
   const isCopied = new Set(
     run.events
       .slice(0, place)
