@@ -141,6 +141,22 @@ describeModes(MODES, (mode, test) => {
     expect(story.text.match(/pay \w+/g)).toEqual(["pay bob", "pay cyd"]);
   });
 
+  test("fork: the fork of a blocked fork is blocked too if the first failure was a timeout", async () => {
+    const story = new Story("slow");
+    const check = (name: string) => async (): Promise<void> => {
+      if (name === "ada" && story.broken.size > 0) await story.runtime.sleep("1h");
+    };
+    await using _ = await story.fail(mode, (ctx) =>
+      each(async (name) => {
+        await ctx.step("check", check(name), { ...ONCE, timeout: "1m" });
+        await story.step(ctx, `pay ${name}`);
+      }),
+    );
+    const blockedBy = await story.repair();
+    expect(blockedBy).toMatch(/^ForkMismatchError: Expected step:pay#0/);
+    expect(await story.fork()).toBe(blockedBy);
+  });
+
   test("fork: a blocked fork runs no clean-up, and the next fork replaces it", async () => {
     const story = new Story("check ada");
     const alarm = defineWorkflow({ name: "alarm", version: 1 }, async (ctx, _failed: unknown) => {

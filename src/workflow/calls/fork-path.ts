@@ -105,8 +105,10 @@ function linksOf(run: OldRun): Map<string, Link> {
   const { events, checks } = run;
   const unsettled = unsettledKeys(run);
   const links = new Map<string, Link>();
-  for (const call of checks?.calls ?? [])
-    links.set(call.key, { ...call, follows: call.follows?.key ?? null });
+  for (const call of checks?.calls ?? []) {
+    const fate = call.fate === "unknown" ? "failed" : call.fate;
+    links.set(call.key, { ...call, fate, follows: call.follows?.key ?? null });
+  }
   for (const { key, after, follows } of events) {
     if (follows === null || unsettled.has(key)) continue;
     const [before, turn] = [events[follows], events[after]];
