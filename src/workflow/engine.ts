@@ -262,9 +262,9 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#dispatcher.workers.lost(replicaId);
   }
 
-  /** Handles a worker's reports on the steps assigned to it. */
-  reported(reports: StepReports): void {
-    this.#dispatcher.workers.reported(reports);
+  /** Handles a worker's reports on the steps assigned to it. Returns true if the worker may not stop yet. */
+  reported(reports: StepReports): boolean {
+    return this.#dispatcher.workers.reported(reports);
   }
 
   /** Called when this node leads in `term` and has applied everything before the term's first entry. */

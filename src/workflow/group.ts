@@ -212,8 +212,8 @@ export class WorkflowGroup {
       return assigned.assigned(payload);
     },
     reported: (payload) => {
-      this.#engine.reported(decodeStepReports(payload));
-      return Promise.resolve(EMPTY_RESPONSE);
+      const mustStay = this.#engine.reported(decodeStepReports(payload));
+      return Promise.resolve(mustStay ? STAY_RESPONSE : EMPTY_RESPONSE);
     },
     nodeLost: (replicaId) => {
       this.#engine.nodeLost(replicaId);
@@ -556,6 +556,7 @@ export class WorkflowGroup {
 }
 
 const EMPTY_RESPONSE = new Uint8Array(0);
+const STAY_RESPONSE = Uint8Array.of(1);
 
 /** Stands in for the client when the group was given none. */
 function noClient(): never {

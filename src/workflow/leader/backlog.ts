@@ -62,9 +62,6 @@ export class EvictedStep implements WaitingTask, StepRemains {
   start(): void {
     this.#hydrate(this.slot);
   }
-
-  /** Does nothing: {@link Backlog.markNotStarted} writes these notes in batches. */
-  markNotStarted(): void {}
 }
 
 /** Returns the evicted steps of a run. */

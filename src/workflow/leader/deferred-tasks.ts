@@ -68,7 +68,6 @@ export class DeferredTasks {
   /** Stops starting steps until `endDrain` has been called as many times. */
   drain(): void {
     this.#drains += 1;
-    for (const task of [...this.#deferred, ...(this.#round?.kept ?? [])]) task.markNotStarted();
   }
 
   /** Undoes one `drain`. After the last one steps start again, the deferred ones first. */

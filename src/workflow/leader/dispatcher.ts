@@ -266,8 +266,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#deferred.drain();
-    this.workers.markNotStarted();
     const all = this.term === null ? [] : [...slots];
+    for (const { tasks } of all) for (const task of tasks.values()) task.markNotStarted();
     this.backlog.markNotStarted(
       all.filter(({ evictedSteps }) => evictedSteps !== null),
       () => {

@@ -150,6 +150,12 @@ export class RemoteWorker implements StepWorker {
     return true;
   }
 
+  /** Called when the worker wants to stop. Returns true while it has attempts, or may get some because no response has shown its drain. */
+  signingOff(): boolean {
+    if (this.isOpen) this.sendAssignments();
+    return this.isOpen || this.attempts.size > 0;
+  }
+
   /** Returns the sequence number of the worker's next assignment in this term. */
   nextOffer(): number {
     this.#offers += 1;
@@ -199,6 +205,8 @@ export class RemoteWorker implements StepWorker {
   /** Sends one request. Returns false if the next one should not follow immediately. */
   async #send(): Promise<boolean> {
     const { link, scheduler, replicaId } = this.#options;
+    // It was chosen before its drain was known, and may be gone before it can refuse.
+    if (this.#lastAnswer?.isDraining) this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
     // Read the clock before the lease: the process may be paused in between.
     const sentAt = scheduler.now();
     const leaseLeftMs = Math.min(this.#options.leaseLeftMs(), LEASE_MS_MAX);

@@ -12,7 +12,12 @@
 import { createHash } from "node:crypto";
 import type { PendingOperation } from "../../machine/effects.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import { type Failure, ID_BYTES, type Outcome } from "../../model/commands/command.ts";
+import {
+  type Command,
+  type Failure,
+  ID_BYTES,
+  type Outcome,
+} from "../../model/commands/command.ts";
 import type { NotStartedReason, StepAssignment } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
@@ -63,7 +68,7 @@ import type { StepPlacement } from "./workers.ts";
 /**
  * - `ready`: the next attempt starts when the lease, the log and a worker allow it.
  * - `paused`: only the run's pause keeps the step from starting.
- * - `recordingStart`: the start of the next attempt is on its way to the log.
+ * - `recordingStart`: the start of the next attempt, or its withdrawal, is on its way to the log.
  * - `running`: an attempt is in flight, here or on another worker.
  * - `pausingRun`: the attempts are exhausted, and the run's pause is on its way to the log.
  * - `retryDelay`: an attempt has failed, and the next one is not due.
@@ -102,6 +107,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #recordedAttempt: number | null = null;
   /** True if the step has been marked as not started in the log. */
   #isMarkedNotStarted = false;
+  /** Number of commands in flight that show that the step has not started. */
+  #notesInFlight = 0;
   #hasRows = false;
   /** Duration of the latest attempt; 0 if unknown. */
   #tookMs = 0;
@@ -205,14 +212,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   markNotStarted(): void {
+    if (this.#state === "ready" && this.#recordedAttempt === 1) this.#becomeWithdrawingStart();
     if (!this.#isBeforeAttempt || !this.#needsNote()) return;
     this.#isMarkedNotStarted = true;
     this.#hasRows = true;
-    this.#owner.attemptStartRecorded(this);
-    this.#owner.propose(notStartedNote(this.slot, this.operation.key), this, {
-      proposalSettled: () => {
-        if (this.#isBeforeAttempt) this.#owner.attemptSettled(this);
-      },
+    this.#proposeNote(notStartedNote(this.slot, this.operation.key), () => {
+      if (this.#isBeforeAttempt) this.#owner.attemptSettled(this);
     });
   }
 
@@ -376,6 +381,18 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else this.#continueWith(firstAttempt(this.#earlierAttempts(known)));
   }
 
+  /** Proposes a command that a drain waits for. */
+  #proposeNote(command: Command, settled: (outcome: ProposalOutcome) => void): void {
+    this.#notesInFlight += 1;
+    this.#owner.attemptStartRecorded(this);
+    this.#owner.propose(command, this, {
+      proposalSettled: (outcome) => {
+        this.#notesInFlight -= 1;
+        settled(outcome);
+      },
+    });
+  }
+
   /** True if the next leader would count an attempt that never ran. */
   #needsNote(): boolean {
     if (this.#newest !== null || this.#mayHaveStarted !== false) return false;
@@ -407,7 +424,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#becomeReady();
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;
-    this.#owner.attemptSettled(this);
+    this.#startAgain();
+  }
+
+  /** Continues with nothing in flight. A drain must not end before the log shows that. */
+  #startAgain(): void {
+    if (this.#owner.isDraining) this.markNotStarted();
+    if (this.#notesInFlight === 0) this.#owner.attemptSettled(this);
     this.#owner.inTurn(this, () => {
       this.start();
     });
@@ -532,6 +555,20 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       });
     };
     recordAttemptStart(this, this.#owner, { attempt, interrupted, settled });
+  }
+
+  /** Removes the record of a first attempt that has not started. The next leader would count it as interrupted. */
+  #becomeWithdrawingStart(): void {
+    this.#state = "recordingStart";
+    this.#newest = null;
+    this.#recordedAttempt = null;
+    this.#isMarkedNotStarted = false;
+    const { key } = this.operation;
+    this.#proposeNote({ type: "TimerCancelled", ...refOf(this.slot), key }, (outcome) => {
+      if (outcome.type !== "committed" || this.hasEnded) return this.proposalSettled(outcome);
+      this.#becomeReady();
+      this.#startAgain();
+    });
   }
 
   #becomeRunning(number: number, isWorkerRecorded = false): void {

@@ -102,6 +102,7 @@ export interface TaskOwner extends StepNode {
   readonly failures: FailureLog;
   /** True if all members support attempt durations and recorded workers in commands. */
   readonly hasMoreToReport: boolean;
+  readonly isDraining: boolean;
   /** The command level that all members support. */
   readonly knownLevel: number;
   machineTimeNow(): number;

@@ -158,12 +158,14 @@ export class Workers {
     this.#scheduleCheck();
   }
 
-  /** Handles a worker's reports on its attempts. */
-  reported({ replicaId, reports }: StepReports): void {
+  /** Handles a worker's reports on its attempts. Without reports it signs off; returns true if it must ask again. */
+  reported({ replicaId, reports }: StepReports): boolean {
+    if (reports.length === 0) return this.#others.get(replicaId)?.signingOff() === true;
     const worker = this.#others.get(replicaId) ?? this.#own;
     for (const report of reports) {
       if (report.term === this.#term) worker?.attempts.get(attemptId(report))?.reported(report);
     }
+    return false;
   }
 
   /** Creates a step's placement. Returns null if it needs none because it can only run here and no limit applies. */
@@ -257,12 +259,6 @@ export class Workers {
       placement.refusedBy.set(worker, why);
     }
     this.#release(placement);
-  }
-
-  /** Called on a drain: marks the waiting steps as not started for the next leader. */
-  markNotStarted(): void {
-    for (const waiting of this.#queued) for (const { task } of waiting) task.markNotStarted();
-    for (const { task } of this.#deferred) task.markNotStarted();
   }
 
   // ---- private
@@ -476,7 +472,7 @@ function leastBusy<P extends StepWorker>(workers: Iterable<P>): P | null {
 }
 
 /** The part of a task that is used while its step waits. */
-export interface WaitingTask extends Pick<Task, "slot" | "start" | "markNotStarted"> {
+export interface WaitingTask extends Pick<Task, "slot" | "start"> {
   readonly operation: { readonly key: string };
   /** @defaultValue false */
   readonly isStartRecorded?: boolean;

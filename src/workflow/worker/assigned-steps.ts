@@ -65,6 +65,8 @@ const REMEMBERED_MS = 1000;
 const LEADERLESS_MS = 1500;
 /** How long a closing node waits for the leader to acknowledge the released attempts, in ms. */
 const FINAL_REPORT_MS = 500;
+/** Delay before a draining node asks the leader again whether it may go, in ms. */
+const SIGN_OFF_RETRY_MS = 5;
 const UNKNOWN: ReportedEnd = { type: "gone", why: "unknown" };
 const NOT_AWAITED = { what: "The operation", reason: "" };
 
@@ -76,6 +78,8 @@ export class AssignedSteps {
   /** Attempts whose end is reported when all members support its value. */
   readonly #withheld = new WeakSet<AssignedAttempt>();
   #reporter: StepReporter | null = null;
+  /** The leader that sent the latest request; null before the first. */
+  #asking: AskingLeader | null = null;
   /** The latest known term, and its leader's replica id; 0 for none. */
   #term = 0;
   #leaderId = 0;
@@ -108,6 +112,8 @@ export class AssignedSteps {
   assigned(payload: Uint8Array): Uint8Array {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
+    const { term, leaderId, replicaId } = assignments;
+    if (term >= (this.#asking?.term ?? 0)) this.#asking = { term, leaderId, replicaId };
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
     const { self, bootId } = this.#options;
     return encodeAssignmentsAnswer({
@@ -212,7 +218,7 @@ export class AssignedSteps {
     }
   }
 
-  /** Refuses new attempts until `endDrain` has been called as many times, and calls back when none is in flight. */
+  /** Refuses new attempts until `endDrain` has been called as many times, and calls back when none is in flight or on its way here. */
   drain(onDrained: () => void): void {
     this.#drains += 1;
     this.#onDrained.push(onDrained);
@@ -240,13 +246,13 @@ export class AssignedSteps {
     if (this.#leaderless !== null) scheduler.clearTimeout(this.#leaderless);
     this.#checkTimer = null;
     this.#leaderless = null;
-    if (this.#reporter !== null) {
-      const timer = scheduler.setTimeout(() => {
-        this.#reporter?.end();
-      }, FINAL_REPORT_MS);
-      await this.#reporter.flushed();
-      scheduler.clearTimeout(timer);
-    }
+    await new Promise<void>((resolve) => {
+      const timer = scheduler.setTimeout(resolve, FINAL_REPORT_MS);
+      void Promise.all([this.#reporter?.flushed(), this.#signOff()]).then(() => {
+        scheduler.clearTimeout(timer);
+        resolve();
+      });
+    });
     this.#stopped = "over";
     this.#reporter?.end();
   }
@@ -424,7 +430,26 @@ export class AssignedSteps {
     if (this.#onDrained.length === 0 || this.count > 0) return;
     const listeners = this.#onDrained;
     this.#onDrained = [];
-    for (const onDrained of listeners) onDrained();
+    void this.#signOff().then(() => {
+      for (const onDrained of listeners) onDrained();
+    });
+  }
+
+  /**
+   * Resolves when the leader knows that this node drains and expects no report from it, or cannot be reached. An assignment that crossed
+   * the end of the node would be lost, and the leader could not know that it never started. A request without reports asks for that, and
+   * an empty response confirms it.
+   */
+  async #signOff(): Promise<void> {
+    const { group, link, scheduler } = this.#options;
+    while (this.#asking !== null && this.#drains > 0 && this.#stopped !== "over") {
+      const { term, leaderId, replicaId } = this.#asking;
+      if (term < this.#term || leaderId === replicaId) return;
+      const question = encodeStepReports({ group, replicaId, reports: [] });
+      const answer = await link.request(leaderId, "stepReports", question);
+      if (answer.type !== "answered" || answer.payload.length === 0) return;
+      await new Promise<void>((resolve) => scheduler.setTimeout(resolve, SIGN_OFF_RETRY_MS));
+    }
   }
 }
 

@@ -1,0 +1,76 @@
+/** Goal: a planned stop interrupts no `atMostOnce` step. Method: nodes close or hand over under load, at moments that vary with the seed. */
+import { expect, test } from "vitest";
+import type { StepOptions } from "../../src/api/context.ts";
+import { StepsWorld } from "./steps-world.ts";
+
+const SEEDS = [1, 2, 3];
+const ONCE = { semantics: "atMostOnce", runOn: "others" } as const;
+
+/** Starts a run every millisecond while `stop` is in progress. Each must complete, with one call of its step. */
+async function underLoad(
+  steps: StepsWorld,
+  options: StepOptions,
+  stop: () => Promise<unknown>,
+): Promise<void> {
+  const { cluster, many } = steps;
+  const client = cluster.node(steps.leader);
+  const runs: Promise<string>[] = [];
+  const load = async (): Promise<void> => {
+    const workflowId = `w${runs.length}`;
+    const ended = client.runWorkflow(many, { count: 1, ms: 1, options }, { workflowId });
+    runs.push(ended.then(() => "completed", String));
+    await cluster.advance(1);
+  };
+  while (runs.length < 15) await load();
+  const stopped = stop();
+  while (runs.length < 50) await load();
+  await cluster.wait(stopped);
+  expect(new Set(await cluster.wait(Promise.all(runs)))).toEqual(new Set(["completed"]));
+  expect(steps.callsOfEach()).toEqual(runs.map(() => 1));
+}
+
+test.each(SEEDS)("closing a follower interrupts nothing (seed %d)", async (seed) => {
+  const steps = await StepsWorld.open({ seed });
+  const { cluster } = steps;
+  const [follower = ""] = steps.others;
+  await underLoad(steps, ONCE, () => {
+    const core = cluster.core(follower);
+    cluster.forget(follower);
+    return core.close({ drainMs: 10_000 });
+  });
+  await cluster.close();
+});
+
+test.each(SEEDS)(
+  "a transfer interrupts nothing while a follower drains (seed %d)",
+  async (seed) => {
+    const steps = await StepsWorld.open({ seed });
+    const { cluster, leader } = steps;
+    const [follower = ""] = steps.others;
+    await underLoad(steps, ONCE, async () => {
+      await cluster.core(follower).group.drain(10_000);
+      await cluster.node(leader).cluster.transfer();
+    });
+    await cluster.close();
+  },
+);
+
+test("a step that its only worker has refused starts after a transfer", async () => {
+  const steps = await StepsWorld.open();
+  const { cluster, leader } = steps;
+  const [follower = "", to = ""] = steps.others;
+  const runOn = { label: `node:${follower}` };
+  await cluster.advance(200);
+  const { ended } = await steps.start({ count: 1, ms: 1, options: { ...ONCE, runOn } });
+  // The leader has chosen the worker, and is recording the start.
+  const drained = cluster.core(follower).group.drain(10_000);
+  await cluster.wait(drained);
+  await cluster.advance(50);
+  const before = cluster.scheduler.now();
+  await cluster.wait(cluster.node(leader).cluster.transfer({ to }));
+  expect(cluster.scheduler.now() - before).toBeLessThan(1000);
+  expect(steps.calls).toEqual([]);
+  cluster.core(follower).group.endDrain();
+  expect(await cluster.wait(ended)).toMatchObject([{ nodeId: follower, attempt: 1 }]);
+  await cluster.close();
+});
