@@ -93,6 +93,7 @@ export type {
 export type {
   AnyNextNode,
   GraphConflict,
+  GraphDeclarations,
   GraphDefinition,
   GraphExecution,
   GraphFlowContext,

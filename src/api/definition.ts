@@ -206,7 +206,7 @@ export function defineWorkflow<
     retentionMs: retentionOf(retention),
     stepDefaults: checked.stepDefaults,
     queue: checked.queue === undefined ? null : checkQueue(checked.queue, "defineWorkflow.queue"),
-    onFailure: checked.onFailure === undefined ? undefined : checkOnFailure(checked.onFailure),
+    onFailure: checkOnFailure(checked.onFailure, "defineWorkflow.onFailure"),
     warnings: seemsSwapped(fn)
       ? [`the function seems to expect its input first; ${ORDER_ADVICE}`]
       : [],
@@ -230,12 +230,29 @@ export function withWarnings<W extends object>(definition: W, warnings: readonly
   return definition;
 }
 
+/** Returns a copy of a definition that has this `onFailure`. @throws {InvalidArgumentError} */
+export function withOnFailure<W extends object>(
+  definition: W,
+  handler: FailureWorkflow | undefined,
+  field: string,
+): W {
+  const details = definitions.get(definition);
+  if (details === undefined || handler === undefined) return definition;
+  const copy = { ...definition };
+  definitions.set(copy, { ...details, onFailure: checkOnFailure(handler, field) });
+  return copy;
+}
+
 /** Returns the encoded handler. The state machine starts its runs, and can apply no schema. */
-function checkOnFailure(handler: FailureWorkflow): Uint8Array {
+function checkOnFailure(
+  handler: FailureWorkflow | undefined,
+  field: string,
+): Uint8Array | undefined {
+  if (handler === undefined) return undefined;
   const details = definitionDetails(handler);
   if (details === undefined || details.input !== undefined) {
     throw new InvalidArgumentError({
-      field: "defineWorkflow.onFailure",
+      field,
       expected: "a workflow from defineWorkflow() that has no input schema",
       found: details === undefined ? describeValue(handler) : "a graph, or one with a schema",
     });

@@ -3,9 +3,10 @@ import type { Duration } from "../util/duration.ts";
 import type { StepContext, StepOptions } from "./context.ts";
 import type { FailureWorkflow, WorkflowDefinition } from "./definition.ts";
 import type { HistoryEvent, RunStatus } from "./description.ts";
-import type { NameIn, None } from "./messages.ts";
+import type { NameIn, None, Queries, Signals, Updates } from "./messages.ts";
 import type { Queue } from "./queue.ts";
 import type { CallOptions, StartOptions, WorkflowRun } from "./run.ts";
+import type { StandardSchemaV1 } from "./standard-schema.ts";
 import type { TypedWorkflowContext } from "./typed-context.ts";
 
 /**
@@ -48,6 +49,33 @@ export interface GraphNodeResult<State, C> {
   readonly data?: unknown;
 }
 
+/**
+ * What a node may return. TypeScript allows unknown keys in the result of a function without a return type, so this names the likely
+ * mistakes.
+ */
+// biome-ignore lint/suspicious/noConfusingVoidType: only void accepts a function without a return statement
+type Returned<State, C> = CheckedResult<State, C> | void;
+interface CheckedResult<State, C> extends GraphNodeResult<State, C> {
+  readonly nextNode?: "write nextNodes" | undefined;
+  readonly next?: "write nextNodes" | undefined;
+  readonly updates?: "write update" | undefined;
+  readonly state?: "write update or globalState" | undefined;
+}
+
+/** What a graph declares. Pass the type of an object with these keys as the third type argument of `defineGraph`. */
+export interface GraphDeclarations<State = unknown> {
+  /** Schema that validates `initialState` at the start. The nodes get its output. @defaultValue none */
+  initialState?: StandardSchemaV1<unknown, State> | undefined;
+  /** Signals that runs accept. `flow` nodes consume them. @defaultValue any name */
+  signals?: Signals | undefined;
+  /** Queries that `flow` nodes answer. */
+  queries?: Queries | undefined;
+  /** Updates that `flow` nodes handle. */
+  updates?: Updates | undefined;
+}
+/** The messages of one kind in the declarations `D`. */
+type Declared<D, Key extends string, Kind> = D extends Record<Key, infer M extends Kind> ? M : None;
+
 /** Context members that every kind of graph node has. */
 export interface GraphNodeCalls<C> {
   readonly nodeName: string;
@@ -87,11 +115,11 @@ export interface GraphNodeContext<C = Record<string, unknown>>
     GraphNodeCalls<C> {}
 
 /** The context passed to `flow`: a workflow context, in the node's own scope. */
-export type GraphFlowContext<C = Record<string, unknown>> = TypedWorkflowContext<
+export type GraphFlowContext<C = Record<string, unknown>, D = None> = TypedWorkflowContext<
   unknown,
-  None,
-  None,
-  None
+  Declared<D, "signals", Signals>,
+  Declared<D, "queries", Queries>,
+  Declared<D, "updates", Updates>
 > &
   GraphNodeCalls<C>;
 
@@ -115,14 +143,18 @@ export interface GraphNodeRules<State, Config, C> {
  *
  * `execute` is declared as a property because a method would accept a wrong config type. Classes with a method still match.
  */
-export interface GraphNode<State, Config, C = Record<string, unknown>>
-  extends GraphNodeRules<State, Config, C>,
+export interface GraphNode<
+  State,
+  Config,
+  C = Record<string, unknown>,
+  Result = GraphNodeResult<State, C>,
+> extends GraphNodeRules<State, Config, C>,
     StepOptions {
   readonly execute: (
     ctx: GraphNodeContext<C>,
     state: State,
     config: Config,
-  ) => GraphNodeResult<State, C> | Promise<GraphNodeResult<State, C>>;
+  ) => Result | Promise<Result>;
   /** Undoes the work of `execute` if the graph later fails or is cancelled. Compensations run as steps with the node's options, newest first. */
   readonly compensate?:
     | ((ctx: StepContext, done: { readonly config: Config; readonly data: unknown }) => unknown)
@@ -130,29 +162,31 @@ export interface GraphNode<State, Config, C = Record<string, unknown>>
 }
 
 /** A graph node like {@link GraphNode} that needs no context. It names next nodes as `{ nodeName, config }`. */
-export interface GraphRunNode<State, Config, C = Record<string, unknown>>
-  extends Omit<GraphNode<State, Config, C>, "execute"> {
-  readonly run: (
-    state: State,
-    config: Config,
-  ) => GraphNodeResult<State, C> | Promise<GraphNodeResult<State, C>>;
+export interface GraphRunNode<
+  State,
+  Config,
+  C = Record<string, unknown>,
+  Result = GraphNodeResult<State, C>,
+> extends Omit<GraphNode<State, Config, C>, "execute"> {
+  readonly run: (state: State, config: Config) => Result | Promise<Result>;
 }
 
 /**
  * A graph node made of durable calls: it can wait for signals, sleep and run its own steps. Like a workflow function, it must be
  * deterministic.
  */
-export interface GraphFlowNode<State, Config, C = Record<string, unknown>>
-  extends GraphNodeRules<State, Config, C> {
-  readonly flow: (
-    ctx: GraphFlowContext<C>,
-    state: State,
-    config: Config,
-  ) => Promise<GraphNodeResult<State, C>>;
+export interface GraphFlowNode<
+  State,
+  Config,
+  C = Record<string, unknown>,
+  D = None,
+  Result = GraphNodeResult<State, C>,
+> extends GraphNodeRules<State, Config, C> {
+  readonly flow: (ctx: GraphFlowContext<C, D>, state: State, config: Config) => Promise<Result>;
 }
 
 /** Options of `defineGraph`. */
-export interface GraphOptions<State, C> {
+export interface GraphOptions<State, C, D = None> extends GraphDeclarations<State> {
   /** Name of the graph. A graph is a workflow, so the rules for workflow names apply. */
   name: string;
   /** An integer of at least 1. A run keeps the version with which it was started. */
@@ -162,10 +196,10 @@ export interface GraphOptions<State, C> {
   /** The nodes by name: functions, objects, or instances of classes. */
   nodes: {
     readonly [K in NameIn<C>]:
-      | GraphNode<State, C[K], C>
-      | GraphRunNode<State, C[K], C>
-      | GraphFlowNode<State, C[K], C>
-      | GraphNode<State, C[K], C>["execute"];
+      | GraphNode<State, C[K], C, Returned<State, C>>
+      | GraphRunNode<State, C[K], C, Returned<State, C>>
+      | GraphFlowNode<State, C[K], C, D, Returned<State, C>>
+      | GraphNode<State, C[K], C, Returned<State, C>>["execute"];
   };
   /** Functions that merge an `update` of a key into its current value. They must be pure. @defaultValue the last write wins */
   reducers?:
@@ -215,7 +249,13 @@ export interface GraphInput<State, C> {
 }
 
 /** A graph is a workflow definition like any other. Its function runs the nodes. */
-export type GraphDefinition<State, C> = WorkflowDefinition<GraphInput<State, C>, State>;
+export type GraphDefinition<State, C, D = None> = WorkflowDefinition<
+  GraphInput<D extends { initialState: StandardSchemaV1<infer Input, unknown> } ? Input : State, C>,
+  State,
+  Declared<D, "signals", Signals>,
+  Declared<D, "queries", Queries>,
+  Declared<D, "updates", Updates>
+>;
 
 /** One successful execution of a graph node. */
 export interface GraphExecution {
@@ -287,18 +327,31 @@ export interface GraphStatus<State> {
 }
 
 /** A named graph node, to be registered individually. */
-export interface NamedGraphNode<State, Config, C = Record<string, unknown>>
-  extends Pick<GraphNode<State, Config, C>, "execute" | "canStart">,
+export interface NamedGraphNode<
+  State,
+  Config,
+  C = Record<string, unknown>,
+  Result = GraphNodeResult<State, C>,
+> extends Pick<GraphNode<State, Config, C, Result>, "execute" | "canStart">,
     Omit<StepOptions, "cancellation"> {
   readonly name: string;
 }
 
 /** A named graph node that needs no context, to be registered individually. */
-export interface NamedGraphRunNode<State, Config, C = Record<string, unknown>>
-  extends Pick<GraphRunNode<State, Config, C>, "run" | "canStart">,
+export interface NamedGraphRunNode<
+  State,
+  Config,
+  C = Record<string, unknown>,
+  Result = GraphNodeResult<State, C>,
+> extends Pick<GraphRunNode<State, Config, C, Result>, "run" | "canStart">,
     Omit<StepOptions, "cancellation"> {
   readonly name: string;
 }
+
+/** The argument of `registerNode`. */
+export type RegisteredNode<State, Config, C = Record<string, unknown>> =
+  | NamedGraphNode<State, Config, C, Returned<State, C>>
+  | NamedGraphRunNode<State, Config, C, Returned<State, C>>;
 
 /** A next node with an untyped name, for graphs built from registered nodes. */
 export interface AnyNextNode extends NextNodeOptions {
@@ -318,6 +371,8 @@ export interface GraphStart<State>
    * "fail"
    */
   readonly onNodeFailure?: "fail" | "deadLetter" | undefined;
+  /** A workflow that is started when the run ends as `failed`, `timedOut` or `terminated`. Register it too. @defaultValue none */
+  readonly onFailure?: FailureWorkflow | undefined;
 }
 
 /** A handle on one run of a graph. */
@@ -360,9 +415,7 @@ export interface GraphRegistry {
    * @throws {WorkflowAlreadyRegisteredError} if the name is taken.
    * @throws {InvalidArgumentError} naming the invalid part of the node.
    */
-  registerNode<State, Config>(
-    node: NamedGraphNode<State, Config> | NamedGraphRunNode<State, Config>,
-  ): void;
+  registerNode<State, Config>(node: RegisteredNode<State, Config>): void;
   /** Returns the sorted names of the nodes that `registerNode` has registered on this cluster member. */
   listNodes(): string[];
   /**

@@ -1,9 +1,10 @@
 /** `defineGraph` turns a graph into a workflow definition whose function is the interpreter. */
 import { defineWorkflow, type WorkflowOptions, withWarnings } from "../api/definition.ts";
-import type { GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
+import type { GraphDeclarations, GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
+import { type None, type Queries, type Signals, signal, type Updates } from "../api/messages.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
-import type { StandardSchemaV1 } from "../api/standard-schema.ts";
-import { GRAPH_VENDOR } from "../model/base/names.ts";
+import { checkSchema, type StandardSchemaV1, withValidated } from "../api/standard-schema.ts";
+import { GRAPH_SIGNALS, GRAPH_VENDOR } from "../model/base/names.ts";
 import { buildPlan, type GraphPlan } from "./graph-plan.ts";
 import { isPlain } from "./graph-state.ts";
 import type { Renewal } from "./interpreter.ts";
@@ -26,11 +27,13 @@ export interface CheckedInput {
 
 type AnyGraphInput = GraphInput<unknown, Record<string, unknown>>;
 
+const INPUT_KEYS = { known: ["initialState", "initialNodes", "metadata", "onNodeFailure"] };
+
 /**
  * Defines a graph: nodes that share a state and name the nodes to run next.
  *
  * The result is a workflow definition. Register, start, cancel and await it like any other. A run ends when no node is left, and returns
- * the final state.
+ * the final state. `D` is the type of its declarations; without it they are checked at run time only.
  * @throws {InvalidArgumentError} naming the invalid part.
  *
  * @example
@@ -46,20 +49,40 @@ type AnyGraphInput = GraphInput<unknown, Record<string, unknown>>;
  * });
  * ```
  */
-export function defineGraph<State, C>(options: GraphOptions<State, C>): GraphDefinition<State, C> {
+export function defineGraph<State, C, D extends GraphDeclarations<State> = None>(
+  options: GraphOptions<State, C, D> & NoInfer<D>,
+): GraphDefinition<State, C, D> {
   const plan = buildPlan(options);
-  const { name, version, runTimeout, retention, queue, onFailure } = options;
-  const rest = { name, version, runTimeout, retention, queue, onFailure };
-  return graphWorkflow(rest, plan) as GraphDefinition<State, C>;
+  const { name, version, runTimeout, retention, queue, onFailure, queries, updates } = options;
+  const rest = { name, version, runTimeout, retention, queue, onFailure, queries, updates };
+  const schema = checkSchema(options.initialState, "defineGraph.initialState");
+  const graph: unknown = graphWorkflow(
+    { ...rest, signals: withOwn(options.signals) },
+    plan,
+    schema,
+  );
+  return graph as GraphDefinition<State, C, D>;
+}
+
+/** Adds the interpreter's signals to the declared ones. They are not enumerable, so they are accepted but never listed. */
+function withOwn(declared: Signals | undefined): Signals | undefined {
+  if (!isPlain(declared)) return declared;
+  const all = { ...declared };
+  for (const name of GRAPH_SIGNALS) {
+    if (name in all) refuse("defineGraph.signals: a name", "one that graphs do not use", name);
+    Object.defineProperty(all, name, { value: signal() });
+  }
+  return all;
 }
 
 /** Returns a workflow definition that runs the nodes of a plan. */
 export function graphWorkflow(
-  options: WorkflowOptions,
+  options: WorkflowOptions<Signals, Queries, Updates>,
   plan: GraphPlan,
+  stateSchema?: StandardSchemaV1,
 ): GraphDefinition<unknown, Record<string, unknown>> {
   const graph = defineWorkflow(
-    { ...options, input: inputSchema(plan) },
+    { ...options, input: inputSchema(plan, stateSchema) },
     async (ctx, { first, ...start }: CheckedInput) =>
       new Interpreter(ctx as unknown as GraphRunContext, plan, start).run(first),
   );
@@ -67,15 +90,26 @@ export function graphWorkflow(
 }
 
 /** Returns a schema that validates the input at the start, so that an unknown node name is rejected before a run exists. */
-function inputSchema(plan: GraphPlan): StandardSchemaV1<AnyGraphInput, CheckedInput> {
+function inputSchema(
+  plan: GraphPlan,
+  schema: StandardSchemaV1 | undefined,
+): StandardSchemaV1<AnyGraphInput, CheckedInput> {
   return {
     "~standard": {
       version: 1,
       vendor: GRAPH_VENDOR,
-      // The input that the interpreter passes to its next run is already validated.
-      validate: (value) => ({
-        value: isRenewed(value) ? value : checkedInput(value as AnyGraphInput | undefined, plan),
-      }),
+      validate: (value) => {
+        // The input that the interpreter passes to its next run is already validated.
+        if (isRenewed(value)) return { value };
+        const input = optionsObject("the input of a graph", value as AnyGraphInput, INPUT_KEYS);
+        return withValidated(
+          { schema, field: "initialState" },
+          input.initialState,
+          (initialState) => ({
+            value: checkedInput({ ...input, initialState }, plan),
+          }),
+        );
+      },
     },
   };
 }
@@ -84,10 +118,7 @@ function isRenewed(value: unknown): value is CheckedInput {
   return isPlain(value) && Object.hasOwn(value, "renewal");
 }
 
-function checkedInput(value: AnyGraphInput | undefined, plan: GraphPlan): CheckedInput {
-  const input = optionsObject("the input of a graph", value, {
-    known: ["initialState", "initialNodes", "metadata", "onNodeFailure"],
-  });
+function checkedInput(input: AnyGraphInput, plan: GraphPlan): CheckedInput {
   const { initialState: state, initialNodes, metadata = {}, onNodeFailure } = input;
   if (state === undefined) refuse("initialState", "a state", state);
   const initial = initialNodes ?? (plan.start === null ? [] : [{ nodeName: plan.start }]);

@@ -71,6 +71,10 @@ const GRAPH_KEYS = [
   "retention",
   "queue",
   "onFailure",
+  "initialState",
+  "signals",
+  "queries",
+  "updates",
 ];
 const NODE_FUNCTIONS = ["execute", "flow", "canStart", "onFailure", "compensate"] as const;
 const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "run", "name", "concurrency"]);
@@ -78,7 +82,7 @@ const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "run", "name",
 export const EXECUTIONS_MAX = 1_000_000;
 
 /** Validates the options of a graph and returns its plan. @throws {InvalidArgumentError} naming the invalid part. */
-export function buildPlan<State, C>(options: GraphOptions<State, C>): GraphPlan {
+export function buildPlan<State, C, D>(options: GraphOptions<State, C, D>): GraphPlan {
   const input = optionsObject("defineGraph", options, { known: GRAPH_KEYS });
   const nodes = nodesOf(input.nodes);
   const names = [...nodes.keys()];

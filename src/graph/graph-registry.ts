@@ -5,7 +5,12 @@
  * Cluster nodes may have registered different graph nodes. All must replay a history the same way, so a run never depends on what is
  * registered locally. Every member creates the steps, and the leader holds them until it has the graph node and `canStart` allows it.
  */
-import { type AnyWorkflow, defineWorkflow, withWarnings } from "../api/definition.ts";
+import {
+  type AnyWorkflow,
+  defineWorkflow,
+  withOnFailure,
+  withWarnings,
+} from "../api/definition.ts";
 import type { HistoryEvent } from "../api/description.ts";
 import type {
   GraphDefinition,
@@ -15,13 +20,12 @@ import type {
   GraphRun,
   GraphStart,
   GraphStatus,
-  NamedGraphNode,
-  NamedGraphRunNode,
+  RegisteredNode,
 } from "../api/graph.ts";
 import { optionsObject } from "../api/options.ts";
 import type { StartOptions, WorkflowRun } from "../api/run.ts";
 import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts";
-import { assertWellFormed } from "../model/base/names.ts";
+import { assertWellFormed, GRAPH_WORKFLOW } from "../model/base/names.ts";
 import { graphWorkflow } from "./define-graph.ts";
 import { type AnyGraphNode, checkGraphNode, EXECUTIONS_MAX, type GraphPlan } from "./graph-plan.ts";
 import { type GraphReport, QUERIES } from "./graph-report.ts";
@@ -42,8 +46,6 @@ interface GraphRuntime {
   getRun(workflowId: string): WorkflowRun;
 }
 
-/** Name of the workflow that runs registered nodes. */
-const GRAPH_NAME = "raftwork:graph";
 /** Each graph node is advertised as a workflow with this prefix, so that the cluster knows which nodes have it. */
 const NODE_PREFIX = "raftwork:node/";
 /** Version advertised for a graph node that has `canStart`; others have version 1. */
@@ -62,9 +64,7 @@ export class GraphNodeRegistry implements GraphRegistry {
     this.#runtime = runtime;
   }
 
-  registerNode<State, Config>(
-    node: NamedGraphNode<State, Config> | NamedGraphRunNode<State, Config>,
-  ): void {
+  registerNode<State, Config>(node: RegisteredNode<State, Config>): void {
     const field = "runtime.graph.registerNode";
     if (node?.name === undefined && "getName" in Object(node)) {
       const found = 'only getName(); write a field, such as name: "resize"';
@@ -92,9 +92,10 @@ export class GraphNodeRegistry implements GraphRegistry {
 
   async startWorkflow<State>(start: GraphStart<State>): Promise<GraphRun<State>> {
     const parsed = optionsObject("runtime.graph.startWorkflow", start, { known: START_KEYS });
-    const { initialState, initialNodes, metadata, onNodeFailure, ...options } = parsed;
+    const { initialState, initialNodes, metadata, onNodeFailure, onFailure, ...options } = parsed;
     const input = { initialState, initialNodes, metadata, onNodeFailure };
-    const run = await this.#runtime.start(this.#define(), input, options);
+    const graph = withOnFailure(this.#define(), onFailure, "runtime.graph.startWorkflow.onFailure");
+    const run = await this.#runtime.start(graph, input, options);
     return graphRunOf(run as WorkflowRun<State>);
   }
 
@@ -119,7 +120,7 @@ export class GraphNodeRegistry implements GraphRegistry {
       executionsMax: EXECUTIONS_MAX,
       warnings: [],
     };
-    const graph = graphWorkflow({ name: GRAPH_NAME, version: 1 }, plan);
+    const graph = graphWorkflow({ name: GRAPH_WORKFLOW, version: 1 }, plan);
     this.#graph = graph;
     this.#runtime.register(graph);
     return graph;
@@ -141,6 +142,7 @@ const START_KEYS = [
   "initialNodes",
   "metadata",
   "onNodeFailure",
+  "onFailure",
   "workflowId",
   "ifRunning",
   "ifClosed",

@@ -91,7 +91,12 @@ import {
   WorkflowIdConflictError,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
-import { ALL_RUNS, assertWellFormed, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import {
+  ALL_RUNS,
+  assertWellFormed,
+  GRAPH_WORKFLOW,
+  SCHEDULE_WORKFLOW,
+} from "../model/base/names.ts";
 import type { Outcome } from "../model/commands/command.ts";
 import { withNoHandler } from "../model/commands/failure-handler.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
@@ -527,6 +532,10 @@ function startable(
   }
   const { name, version: defined } = workflow;
   const registered = source.registry.get(name, defined);
+  if (registered !== undefined && name === GRAPH_WORKFLOW) {
+    const onFailure = definitionDetails(workflow)?.onFailure;
+    return { type: "here", workflow: { ...registered, onFailure } };
+  }
   if (registered !== undefined) {
     source.registry.checkSame?.(workflow, registered);
     return { type: "here", workflow: registered };

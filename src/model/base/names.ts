@@ -16,6 +16,12 @@ export const ON_FAILURE_KEY = "raftwork:onFailure";
 /** Vendor of a graph's input schema. Distinguishes graphs from other workflows. */
 export const GRAPH_VENDOR = "raftwork:graph";
 
+/** Name of the built-in workflow that runs registered graph nodes. Each start of it names its own `onFailure`. */
+export const GRAPH_WORKFLOW = "raftwork:graph";
+
+/** Signals that the interpreter of every graph handles. */
+export const GRAPH_SIGNALS: ReadonlySet<string> = new Set(["discardNode", "retryNode"]);
+
 /** Name of the built-in workflow that orders commands, and also its workflow id, because only one run exists at a time. */
 export const COMMAND_NAME = "raftwork:command";
 

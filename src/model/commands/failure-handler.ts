@@ -2,7 +2,7 @@
  * `RunStart.onFailure`: the workflow that is started when the run fails. The start carries all that
  * apply needs for that, because apply has no definitions.
  */
-import { ON_FAILURE_KEY } from "../base/names.ts";
+import { GRAPH_WORKFLOW, ON_FAILURE_KEY } from "../base/names.ts";
 import { decodePayload, encodePayload } from "../values/payload-codec.ts";
 import { malformed, name, uint32, uint64 } from "../wire/wire.ts";
 
@@ -53,12 +53,13 @@ export function withNoHandler<W extends object>(workflow: W): W {
 
 /**
  * Returns the handler of a continuation or a fork: that of its definition, if this node has it. The
- * successor of a handler's run has none.
+ * successor of a handler's run has none, and a run of registered graph nodes keeps that of its start.
  */
 export function nextFailureHandler(
   previous: Uint8Array | undefined,
-  definition: { readonly onFailure?: Uint8Array | undefined } | undefined,
+  definition: { readonly name: string; readonly onFailure?: Uint8Array | undefined } | undefined,
 ): Uint8Array | undefined {
   const isHandler = previous !== undefined && isNoHandler(previous);
-  return isHandler || definition === undefined ? previous : definition.onFailure;
+  const isKept = isHandler || definition === undefined || definition.name === GRAPH_WORKFLOW;
+  return isKept ? previous : definition.onFailure;
 }

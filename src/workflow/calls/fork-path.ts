@@ -3,6 +3,7 @@
  * steps take other times. This file finds the histories in which that is known to be unsafe, and describes the old path for the checks that
  * the fork makes while it runs.
  */
+import { GRAPH_SIGNALS } from "../../model/base/names.ts";
 import { scopeOfKey } from "../../model/base/operation-key.ts";
 import {
   type ForkChecks,
@@ -17,8 +18,6 @@ import {
   isEffect,
   isMessage,
 } from "./fork-events.ts";
-
-const GRAPH_SIGNALS: ReadonlySet<string> = new Set(["discardNode", "retryNode"]);
 
 /**
  * Returns why the fork may take another path; null if it does not.
