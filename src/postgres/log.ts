@@ -76,6 +76,8 @@ const READ = `select * from (${END}) ending left join (
   ) sized on before < $2 order by idx`;
 /** Size of one read, in bytes. Its entries are applied without a pause. */
 const READ_BYTES = 512 * 1024;
+/** Time between the log lines of a node that is catching up, in ms. */
+const PROGRESS_INTERVAL_MS = 5000;
 /** Approximate size of a row without its batch, in bytes. */
 export const ROW_BYTES = 100;
 
@@ -120,6 +122,8 @@ export class PostgresLog implements ReplicatedLog {
   #isAppendInDoubt = false;
   #readWaiters: { resolve(index: number): void; reject(error: Error): void }[] = [];
   #saveWaiters: { readonly index: number; resolve(): void }[] = [];
+  /** While this node needs more than one read to catch up: the entry after which it began, and when it last logged its progress. */
+  #catchingUp: { readonly from: number; loggedAt: number } | null = null;
   #snapshotsReceived = 0;
   #isClosed = false;
 
@@ -358,10 +362,28 @@ export class PostgresLog implements ReplicatedLog {
         this.#committed(entry);
       }
       this.#isBehind ||= this.#last.index < this.#newestIndex;
+      const from = this.#catchingUp?.from ?? index;
+      if (this.#last.index >= this.#newestIndex) this.#catchingUp = null;
+      else
+        this.#logProgress("log", {
+          done: this.#last.index - from,
+          total: this.#newestIndex - from,
+        });
     } catch (error) {
       this.#isBehind = true;
       throw error;
     }
+  }
+
+  #logProgress(part: "snapshot" | "log", { done, total }: { done: number; total: number }): void {
+    const { scheduler, logger } = this.#parts;
+    this.#catchingUp ??= { from: this.#last.index, loggedAt: scheduler.now() };
+    if (scheduler.now() - this.#catchingUp.loggedAt < PROGRESS_INTERVAL_MS) return;
+    this.#catchingUp.loggedAt = scheduler.now();
+    logger.info(
+      { part, percent: Math.floor((100 * done) / total) },
+      "loading the state from the database",
+    );
   }
 
   /** A standby may be behind, which must not look like lost commits. */
@@ -375,7 +397,9 @@ export class PostgresLog implements ReplicatedLog {
 
   async #install(): Promise<void> {
     const { database, state } = this.#parts;
-    const snapshot = await readSnapshot(database, this.#last.index);
+    const snapshot = await readSnapshot(database, this.#last.index, (read) =>
+      this.#logProgress("snapshot", read),
+    );
     if (snapshot === null) throw this.#lost("the next entry is missing, and no snapshot has it");
     const { position, pages } = snapshot;
     await state.install(pages, position, () => {
@@ -383,6 +407,7 @@ export class PostgresLog implements ReplicatedLog {
       this.#unapplied = [];
       this.#unsaved = [];
       this.#isBehind = true;
+      this.#catchingUp = null;
       this.#snapshotsReceived += 1;
       this.#proposals.forgetAppended();
       const machine = readValue(state.reader, MACHINE_KEY, decodeMachineRecord);

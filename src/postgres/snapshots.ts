@@ -22,7 +22,13 @@ import { HASH_BYTES, ORIGIN } from "./tables.ts";
 
 type Pages = AsyncIterable<readonly StateRow[]>;
 
-const NEWEST = `select snapshot, idx, log.term, hash
+/** The leader of `term`. Its work stops early when `leads` returns false. */
+interface Leader {
+  readonly term: number;
+  readonly leads: () => boolean;
+}
+
+const NEWEST = `select snapshot, idx, log.term, hash, (select count(*) from raftwork.snapshot where id = snapshot) as parts
   from raftwork.cluster join raftwork.log on idx = snapshot_idx where idx > $1`;
 const PARTS =
   "select bytes from raftwork.snapshot where id = $1 and part >= $2 order by part limit 16";
@@ -30,6 +36,7 @@ const PARTS =
 const ADD_PART = `insert into raftwork.snapshot values ($1, $2, $3, $4) on conflict do nothing returning ${DURABLY}`;
 const PUBLISH = `update raftwork.cluster set previous = snapshot, previous_idx = snapshot_idx,
   snapshot = $1, snapshot_idx = $2, snapshot_at = now() where term = $3 and snapshot_idx < $2 returning ${DURABLY}`;
+const DROP_PREVIOUS = `update raftwork.cluster set previous = null, previous_idx = snapshot_idx where term = $1 returning ${DURABLY}`;
 const REMOVE_PARTS = `delete from raftwork.snapshot where (id, part) in (
   select parts.id, part from raftwork.snapshot parts, raftwork.cluster
   where parts.term <= $1 and parts.id is distinct from snapshot and parts.id is distinct from previous limit 500) returning 1`;
@@ -44,8 +51,9 @@ const RESTORE = `with made as (update raftwork.cluster set snapshot = $1, snapsh
 export async function readSnapshot(
   database: Database,
   after: number,
+  onRead: (progress: { readonly done: number; readonly total: number }) => void,
 ): Promise<{ readonly position: Position; readonly pages: Pages } | null> {
-  type Row = { snapshot: string; idx: string; term: string; hash: Buffer };
+  type Row = { snapshot: string; idx: string; term: string; hash: Buffer; parts: string };
   const [found] = await database.query<Row>(NEWEST, [after]);
   if (found === undefined) return null;
   const { snapshot: id, idx, term, hash } = found;
@@ -55,10 +63,11 @@ export async function readSnapshot(
       if (rows.length === 0) break;
       for (const { bytes } of rows) yield bytes;
       part += rows.length;
+      onRead({ done: part, total: Number(found?.parts) });
     }
     const named = "select from raftwork.cluster where $1 in (snapshot, previous)";
     if ((await database.query(named, [id])).length > 0) return;
-    const reason = "two newer snapshots were written while this node read one";
+    const reason = "the snapshot was replaced while this node read it";
     throw new DatabaseUnavailableError({ database: database.name, reason });
   }
   async function* pages(): Pages {
@@ -68,23 +77,31 @@ export async function readSnapshot(
   return { position: { index: Number(idx), term: Number(term), hash }, pages: pages() };
 }
 
-/** Writes a snapshot as the leader of `term`, then deletes the rows that no node needs. Stops early when `leads` returns false. */
+/** Writes a snapshot, then deletes the rows that no node needs. */
 export async function writeSnapshot(
   database: Database,
   { index, term: entryTerm, state }: GroupSnapshot,
-  { term, leads }: { readonly term: number; readonly leads: () => boolean },
+  { term, leads }: Leader,
 ): Promise<void> {
-  const deleteAll = async (statement: string, values: unknown[]): Promise<void> => {
-    while (leads() && (await database.query(statement, values)).length > 0);
-  };
-  await deleteAll(REMOVE_PARTS, [term]);
+  await trim(database, { term, leads });
   const pages = state.scan({ gte: "", lt: "\u{10ffff}" });
   const writer = { term, leads, commandLevel: levelOfState(state) };
   const id = await writeParts(database, { index, term: entryTerm, pages }, writer);
   if (id === null) return;
   await database.query(PUBLISH, [id, index, term]);
-  await deleteAll(TRIM, []);
-  await deleteAll(REMOVE_PARTS, [term]);
+  await trim(database, { term, leads });
+}
+
+/** Deletes the previous snapshot, and the log before the newest. */
+export async function dropPrevious(database: Database, leader: Leader): Promise<void> {
+  await database.query(DROP_PREVIOUS, [leader.term]);
+  await trim(database, leader);
+}
+
+/** Deletes the entries and the parts of snapshots that the table `cluster` does not need. */
+export async function trim(database: Database, { term, leads }: Leader): Promise<void> {
+  while (leads() && (await database.query(TRIM)).length > 0);
+  while (leads() && (await database.query(REMOVE_PARTS, [term])).length > 0);
 }
 
 /** @throws {DatabaseMismatchError} if a node has ever led in this database, or a backup was restored into it. */
@@ -107,7 +124,7 @@ export async function restoreSnapshot(database: Database, state: StateAt): Promi
 async function writeParts(
   database: Database,
   { index, term, pages }: StateAt,
-  writer: { readonly term: number; readonly leads: () => boolean; readonly commandLevel: number },
+  writer: Leader & { readonly commandLevel: number },
 ): Promise<string | null> {
   const id = randomUUID();
   const unnamed = { clusterId: "", nodeId: "", time: 0, workflows: [], encryptionKey: null };

@@ -1,8 +1,14 @@
-/** Trimming decides when the leader writes a snapshot, which lets it delete the log before the previous one. */
+/**
+ * Trimming decides when the leader writes a snapshot, which lets it delete the log before the previous one.
+ *
+ * A snapshot is the whole state, so it is written only when the log has grown in proportion to it, or to erase a run that a user has
+ * deleted. Deletes are looked up in the log itself, which also finds those of earlier leaders, whatever their version.
+ */
+import { decodeBatch } from "../model/wire/batch.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import { type Dependencies, Job } from "./job.ts";
 import { type PostgresLog, ROW_BYTES } from "./log.ts";
-import { writeSnapshot } from "./snapshots.ts";
+import { dropPrevious, trim, writeSnapshot } from "./snapshots.ts";
 
 interface TrimmingParts extends Dependencies {
   readonly log: PostgresLog;
@@ -10,11 +16,24 @@ interface TrimmingParts extends Dependencies {
   readonly openSnapshot: () => GroupSnapshot;
 }
 
-/** A snapshot is due after this time if the log has grown at all, in ms. */
+/** Time after a snapshot, and between later checks, at which a delete or a moderate log makes the next one due, in ms. */
 const INTERVAL_MS = 3_600_000;
-/** The log may grow to this multiple of the newest snapshot, so that a large state is not written more often than it changes. */
-const SNAPSHOT_MULTIPLE = 2;
-const SIZES = `select extract(epoch from now() - snapshot_at) * 1000 as age,
+/** Size of the log, as a multiple of the newest snapshot, that makes a snapshot due at once. */
+const LARGE_LOG = 2;
+/** The same after the interval. The less it is, the less log a starting node replays, and the more is written. */
+const MODERATE_LOG = 2 / 3;
+/** Number of entries that one statement searches for deletes. */
+const SEARCH_ENTRIES = 2000;
+/** The first bytes of a RunDelete. Text never has them, so few other entries are read. */
+const DELETE_TAG = Buffer.of(0xd2, 0x02);
+const MAY_DELETE = `select idx, bytes from raftwork.log
+  where idx > $1 and idx <= $2 and position($3::bytea in bytes) > 0 order by idx limit 16`;
+type Sizes = Record<
+  "age" | "log" | "snapshot" | "snapshot_idx" | "previous_idx" | "newest",
+  string | null
+>;
+const SIZES = `select extract(epoch from now() - snapshot_at) * 1000 as age, snapshot_idx, previous_idx,
+  (select max(idx) from raftwork.log) as newest,
   (select sum(length(bytes) + ${ROW_BYTES}) from raftwork.log where idx > snapshot_idx) as log,
   (select sum(length(bytes)) from raftwork.snapshot where id = snapshot) as snapshot from raftwork.cluster limit 1`;
 const SWEEP_MESSAGES =
@@ -27,6 +46,8 @@ export class Trimming {
   readonly #job: Job;
   /** The sizes are read again in another term, at this time, or when this node has appended this much. */
   #next = { term: 0, atMs: 0, appendedBytes: 0 };
+  /** The log has been searched through this entry, and the newest delete in it is in `deleteIndex`; 0 if there is none. */
+  readonly #searched = { index: 0, deleteIndex: 0 };
   #isStopped = false;
 
   constructor(parts: TrimmingParts) {
@@ -53,15 +74,25 @@ export class Trimming {
     const term = log.leaseTerm;
     if (term === 0) return;
     await database.query(SWEEP_MESSAGES);
-    const [sizes] = await database.query<Record<"age" | "log" | "snapshot", string | null>>(SIZES);
-    const limitBytes = Math.max(snapshotAfterBytes, SNAPSHOT_MULTIPLE * Number(sizes?.snapshot));
-    const leftBytes = limitBytes - Number(sizes?.log);
-    const leftMs = sizes?.log === null ? INTERVAL_MS : INTERVAL_MS - Number(sizes?.age);
-    const appendedBytes = log.appendedBytes + leftBytes;
-    this.#next = { term, atMs: scheduler.now() + leftMs, appendedBytes };
-    if (leftBytes > 0 && leftMs > 0) return;
-    await log.flushed();
+    const [sizes] = await database.query<Sizes>(SIZES);
+    if (sizes === undefined) return;
     const leads = (): boolean => !this.#isStopped && log.leaseTerm === term;
+    const [logBytes, snapshotBytes] = [Number(sizes.log), Number(sizes.snapshot)];
+    const leftBytes = Math.max(snapshotAfterBytes, LARGE_LOG * snapshotBytes) - logBytes;
+    const leftMs = INTERVAL_MS - Number(sizes.age);
+    const atMs = scheduler.now() + (leftMs > 0 ? leftMs : INTERVAL_MS);
+    this.#next = { term, atMs, appendedBytes: log.appendedBytes + leftBytes };
+    if (leftBytes > 0 && leftMs > 0) return;
+    if (leftBytes > 0 && logBytes <= MODERATE_LOG * snapshotBytes) {
+      const deleteIndex = await this.#newestDelete(sizes, leads);
+      // An earlier leader may have stopped before it had trimmed.
+      if (deleteIndex <= Number(sizes.previous_idx)) return trim(database, { term, leads });
+      // The newest snapshot is without the run, and nodes have had the interval to read the previous one.
+      if (deleteIndex <= Number(sizes.snapshot_idx)) return dropPrevious(database, { term, leads });
+    }
+    // The sizes are read again afterwards.
+    this.#next = { ...this.#next, atMs: 0 };
+    await log.flushed();
     if (!leads() || !log.hasState) return;
     const snapshot = openSnapshot();
     try {
@@ -73,5 +104,30 @@ export class Trimming {
     } finally {
       await snapshot.close();
     }
+  }
+
+  /** Returns the index of the newest entry that deletes a run; 0 if none does after the previous snapshot. */
+  async #newestDelete(sizes: Sizes, leads: () => boolean): Promise<number> {
+    const searched = this.#searched;
+    searched.index = Math.max(searched.index, Number(sizes.previous_idx));
+    while (searched.index < Number(sizes.newest) && leads()) {
+      const through = Math.min(searched.index + SEARCH_ENTRIES, Number(sizes.newest));
+      type Row = { idx: string; bytes: Buffer };
+      const rows = await this.#parts.database.query<Row>(MAY_DELETE, [
+        searched.index,
+        through,
+        DELETE_TAG,
+      ]);
+      for (const { idx, bytes } of rows) {
+        if (
+          decodeBatch(bytes).commands.some((command) =>
+            DELETE_TAG.equals(command.subarray(0, DELETE_TAG.length)),
+          )
+        )
+          searched.deleteIndex = Number(idx);
+      }
+      searched.index = Number(rows.at(-1)?.idx ?? through);
+    }
+    return searched.deleteIndex;
   }
 }
