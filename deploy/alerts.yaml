@@ -41,6 +41,14 @@ groups:
           summary: "The data directory of {{ $labels.instance }} has {{ $value | humanize1024 }}B"
           description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
 
+      - alert: RaftworkRunsDeletedEarly
+        expr: sum by (job) (increase(raftwork_runs_deleted_early_total[1h])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: Ended runs are deleted before their retention has passed
+          description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
+
       - alert: RaftworkTimersLate
         expr: histogram_quantile(0.99, sum by (job, le) (rate(raftwork_timer_lateness_seconds_bucket[5m]))) > 5
         for: 10m

@@ -36,7 +36,7 @@ export interface WorkflowOptions<
   runTimeout?: Duration | undefined;
   /**
    * How long an ended run is retained. Until then, a start with its `workflowId` is deduplicated; afterwards, the same start creates a new
-   * run. With "forever" the run is never deleted.
+   * run. With "forever" the run is never deleted. Raising it also applies to existing runs.
    * @defaultValue the runtime's `retention`, 7 days
    */
   retention?: Duration | "forever" | undefined;

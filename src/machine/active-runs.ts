@@ -261,8 +261,8 @@ export class ActiveRuns {
   readonly savedEvents: SavedEvents = new SavedEvents();
   /** True if the state is known to have the fence rows (see starts.ts). */
   areFenced = false;
-  /** See `Machine.deletedEarly`. */
-  deletedEarly = 0;
+  /** See `Machine.foreverChanges`. */
+  foreverChanges = 0;
   readonly #byWorkflowId = new ChurnMap<string, MachineRun>();
   /** One shared object per definition, by version and name. */
   readonly #workflows = new Map<string, CountedWorkflow>();

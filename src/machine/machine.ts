@@ -193,9 +193,9 @@ export class Machine {
     return this.#runs.queues;
   }
 
-  /** Number of runs with a retention of their own that callers have deleted since the load. */
-  get deletedEarly(): number {
-    return this.#runs.deletedEarly;
+  /** Number of ended runs that have got or lost a permanent retention since the load. */
+  get foreverChanges(): number {
+    return this.#runs.foreverChanges;
   }
 
   get activeRunCount(): number {

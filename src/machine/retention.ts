@@ -16,6 +16,9 @@
  * oldest are deleted, those with their own retention last. Runs retained permanently are neither deleted nor counted. Requests are deleted
  * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
  * parts, and the run record stores where the next part starts.
+ *
+ * A run is started with its workflow's retention. If the leader's code has a longer one when the run is due, the run gets that instead of
+ * being deleted. Doing it then covers every way in which a run starts or ends, and costs ordinary runs nothing.
  */
 
 import {
@@ -36,6 +39,7 @@ import type {
   RunDelete,
   RunDismiss,
 } from "../model/commands/command.ts";
+import type { KeptRun } from "../model/commands/group-commands.ts";
 import {
   decodeRequestRecord,
   decodeRunRecord,
@@ -94,6 +98,14 @@ interface RetentionInput {
   readonly foreverRuns: number;
   readonly retention: Retention;
   readonly state: RowSource;
+  /** Returns the retention that the leader's code gives a run: null for the runtime's, undefined if it does not say. */
+  readonly retentionOf?: ((run: RunRecord) => number | null | undefined) | undefined;
+}
+
+/** A run that the limit on the number of runs deletes before its time. Times are machine time, in ms. */
+export interface EarlyDeletion {
+  readonly closedAt: number;
+  readonly expiresAt: number;
 }
 
 /** The scans, in order. */
@@ -102,6 +114,8 @@ type Stage = (typeof STAGES)[number];
 
 /** Selects the runs and requests to delete. */
 export class RetentionPlan {
+  /** The runs that the command deletes before their time. Set by `command`. */
+  readonly early: EarlyDeletion[] = [];
   readonly #input: RetentionInput;
   /** Keys under `closed/` and `expiry/` of the runs to delete. */
   readonly #ended = new Set<string>();
@@ -109,6 +123,7 @@ export class RetentionPlan {
   #stage = 0;
   /** The runs of `#ended`, read from the state after the last stage. */
   #selected: SelectedRun[] | null = null;
+  readonly #kept: KeptRun[] = [];
   readonly #held: HeldRequests[] = [];
   #heldCount = 0;
 
@@ -158,13 +173,15 @@ export class RetentionPlan {
       const part = partOf(run, rowsLeft);
       runs.push(part.retired);
       rowsLeft -= part.rows;
+      const isGone = part.retired.throughSeq === run.endSeq;
+      if (isGone && run.expiresAt > this.#input.machineTime) this.early.push(run);
     }
-    const held = this.#held;
-    if (runs.length === 0 && held.length === 0 && this.#requests.length === 0) return null;
+    const [held, kept] = [this.#held, this.#kept];
+    if (runs.length + held.length + kept.length + this.#requests.length === 0) return null;
     const requests = this.#requests.map(({ workflowId, requestId }) => ({ workflowId, requestId }));
     const before = Math.max(0, this.#requestsBefore);
     const command: Retire = { type: "Retire", runs, requests, requestsBefore: before };
-    return held.length === 0 ? command : { ...command, held };
+    return { ...command, ...(held.length > 0 && { held }), ...(kept.length > 0 && { kept }) };
   }
 
   /** Returns the scan for the next run that holds requests. */
@@ -230,20 +247,35 @@ export class RetentionPlan {
   }
 
   #selectedRun(key: string): SelectedRun | null {
-    const { state } = this.#input;
+    const { state, retention, retentionOf } = this.#input;
     const row = { key, value: NO_VALUE };
     const { workflowId, runNumber } = readRow(state, row, () => parseEndedKey(key));
     const record = readValue(state, runKey({ workflowId, runNumber }), decodeRunRecord);
     // The scan may be older than reads by key.
-    if (record === undefined || record.endSeq === null) return null;
-    const { endSeq, firstSeq, runId, isPacked, flags } = record;
+    if (record === undefined || record.endSeq === null || record.closedAt === null) return null;
+    const { endSeq, firstSeq, runId, isPacked, flags, closedAt } = record;
+    const ownMs = record.retentionMs ?? retention.ageMs;
+    const raised = isWhole(record) ? retentionOf?.(record) : undefined;
+    if (raised !== undefined && (raised ?? retention.ageMs) > ownMs) {
+      this.#kept.push({ workflowId, runNumber, runId, retentionMs: raised ?? 0 });
+      return null;
+    }
+    const times = { closedAt, expiresAt: closedAt + ownMs };
     const holdsRequests = (flags & RUN_FLAGS.holdsRequests) !== 0;
-    return { workflowId, runNumber, runId, endSeq, firstSeq, isPacked, holdsRequests };
+    return { workflowId, runNumber, runId, endSeq, firstSeq, isPacked, holdsRequests, ...times };
   }
 }
 
+/** False once the deletion of an ended run has begun. */
+function isWhole({ firstSeq, retentionMs }: RunRecord): boolean {
+  return firstSeq === 0 && retentionMs !== DELETED_RETENTION_MS;
+}
+
 /** An ended run selected for deletion. */
-interface SelectedRun extends RunName, Pick<RunRecord, "runId" | "firstSeq" | "isPacked"> {
+interface SelectedRun
+  extends RunName,
+    EarlyDeletion,
+    Pick<RunRecord, "runId" | "firstSeq" | "isPacked"> {
   readonly endSeq: number;
   /** True if it holds requests that are not in the command yet. */
   holdsRequests: boolean;
@@ -264,9 +296,13 @@ function partOf(run: SelectedRun, rowsMax: number): { retired: RetiredRun; rows:
 
 /** Deletes the runs and requests of a Retire, skipping those that are missing or must stay. */
 export function applyRetire(
-  { runs, requests, requestsBefore, held }: Retire,
+  { runs, requests, requestsBefore, held, kept }: Retire,
   changes: BatchChanges,
 ): CommandResult {
+  for (const run of kept ?? []) {
+    const record = endedRecord(run, changes);
+    if (record && isWhole(record)) setRetention(run, record, run.retentionMs || null, changes);
+  }
   for (const requestsOfRun of held ?? []) retireHeld(requestsOfRun, changes);
   const left = rowsOfOneRetire();
   const retired = runs.filter((run) => retireRun(run, left, changes)).map(nameOf);
@@ -301,11 +337,7 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
       return APPLIED;
     }
     if (command.dropsHandler === true) dropHandler(command, changes);
-    if (record.retentionMs !== null) changes.runs.deletedEarly += 1;
-    const expired = { ...record, retentionMs: DELETED_RETENTION_MS };
-    changes.remove(endedKey(run, record));
-    changes.put(endedKey(run, expired), NO_VALUE);
-    changes.putReadable(runKey(run), encodeRunRecord(expired));
+    setRetention(run, record, DELETED_RETENTION_MS, changes);
     const head = readHead(changes, run.workflowId);
     if (head.runNumber === run.runNumber)
       changes.putReadable(headKey(run.workflowId), encodeHead({ ...head, isNewestDeleted: true }));
@@ -317,6 +349,20 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
   }
   if (command.isLast === true) recordDone(command, changes);
   return APPLIED;
+}
+
+function setRetention(
+  run: RunName,
+  record: RunRecord & { readonly closedAt: number },
+  retentionMs: number | null,
+  changes: BatchChanges,
+): void {
+  if (Math.max(record.retentionMs ?? 0, retentionMs ?? 0) >= FOREVER_MS)
+    changes.runs.foreverChanges += 1;
+  const changed = { ...record, retentionMs };
+  changes.remove(endedKey(run, record));
+  changes.put(endedKey(run, changed), NO_VALUE);
+  changes.putReadable(runKey(run), encodeRunRecord(changed));
 }
 
 /** Number of ancestors, and of forks of each, that `isNeededByFork` looks at. */
@@ -384,7 +430,7 @@ export function applyDismiss(command: RunDismiss, changes: BatchChanges): Comman
 
 /** Returns the record of the run that a call names; undefined if it is open or gone. */
 function endedRecord(
-  command: RunDelete | RunDismiss,
+  command: RunName & Pick<RunRecord, "runId">,
   changes: BatchChanges,
 ): (RunRecord & { readonly closedAt: number }) | undefined {
   const record = readValue(changes, runKey(command), decodeRunRecord);

@@ -37,6 +37,7 @@ import { GroupTimes } from "./execution/group-times.ts";
 import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 import { BackgroundJobs } from "./jobs/background-jobs.ts";
+import type { RetentionScan } from "./jobs/retention-scan.ts";
 import { type ProposalOwner, Proposals } from "./leader/proposals.ts";
 import {
   linkWithItself,
@@ -171,6 +172,7 @@ export class WorkflowGroup {
       proposals: this.#proposals,
       registry: options.registry,
       retention: options.retention,
+      logger: options.logger,
       ids: options.ids,
       scheduler,
       housekeeping: options.housekeeping,
@@ -201,6 +203,11 @@ export class WorkflowGroup {
   /** Resolves when everything applied before the restart is applied again and runs have resumed, or when the group is stopped. */
   get opened(): Promise<void> {
     return this.#opened;
+  }
+
+  /** What the limit on the number of ended runs has cost. */
+  get retention(): Pick<RetentionScan, "deletedEarly" | "shortenedToMs"> {
+    return this.#backgroundJobs.retention;
   }
 
   /** Handles messages from other nodes about steps. */

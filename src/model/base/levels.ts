@@ -57,4 +57,6 @@ export const LEVELS = {
   forkChecks: 5,
   /** RunUnhandled, which frees the ids of the messages that an ended run has not handled. */
   unhandledMessages: 5,
+  /** `Retire.kept`, which gives a run the raised retention of its workflow. */
+  raisedRetention: 5,
 } as const;

@@ -96,8 +96,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 4],
     ]),
   ],
-  // Retire: held.
-  [23, new Map([[4, 2]])],
+  // Retire: held, kept.
+  [
+    23,
+    new Map([
+      [4, 2],
+      [5, LEVELS.raisedRetention],
+    ]),
+  ],
   // MemberJoin: labels, voters_max.
   [
     24,

@@ -34,6 +34,12 @@ export interface HeldRequests {
   readonly requestIds: readonly Uint8Array[];
 }
 
+/** An ended run that stays, because its workflow's retention has been raised. */
+export interface KeptRun extends Pick<RetiredRun, "workflowId" | "runNumber" | "runId"> {
+  /** Retention after its end, in ms; 0 to use the leader's options. */
+  readonly retentionMs: number;
+}
+
 /** Deletes the runs and requests that the leader's retention scan selected. Bounded by limits.ts. */
 export interface Retire {
   readonly type: "Retire";
@@ -43,6 +49,8 @@ export interface Retire {
   readonly requestsBefore: number;
   /** @defaultValue none */
   readonly held?: readonly HeldRequests[] | undefined;
+  /** @defaultValue none */
+  readonly kept?: readonly KeptRun[] | undefined;
 }
 
 /** A call on an ended run. The called node has resolved its target. */
@@ -149,12 +157,23 @@ export function retireFromWire(wire: raftwork.Retire.$Properties): Retire {
     held.flatMap(({ requestIds }) => requestIds),
     "HeldRequests.requestIds",
   );
+  const kept = atMost(RETIRE_RUNS_MAX, wire.kept, "Retire.kept").map(keptFromWire);
   return {
     type: "Retire",
     runs,
     requests: requests.map(requestFromWire),
     requestsBefore: uint64(wire.requestsBefore, "Retire.requestsBefore"),
     ...(held.length === 0 ? null : { held }),
+    ...(kept.length === 0 ? null : { kept }),
+  };
+}
+
+function keptFromWire(wire: raftwork.KeptRun.$Properties): KeptRun {
+  return {
+    workflowId: name(wire.workflowId, "KeptRun.workflowId"),
+    runNumber: uint64(wire.runNumber, "KeptRun.runNumber"),
+    runId: id(wire.runId, "KeptRun.runId"),
+    retentionMs: uint64(wire.retentionMs, "KeptRun.retentionMs"),
   };
 }
 
@@ -221,7 +240,8 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | RunUnhandled
   }),
   Retire: commandForm(23, "retire", {
     message: raftwork.Retire,
-    toWire: ({ runs, requests, requestsBefore, held = [] }: Retire) => ({
+    toWire: ({ runs, requests, requestsBefore, held = [], kept = [] }: Retire) => ({
+      kept: [...kept],
       runs: [...runs],
       requests: [...requests],
       requestsBefore,

@@ -127,6 +127,11 @@ export class Metrics {
       counter("runs_ended_total", "Runs ended while this node was the leader", () =>
         counts.ended(),
       ),
+      counter(
+        "runs_deleted_early_total",
+        "Ended runs that retention.runs has deleted before their time, while this node was the leader",
+        () => one(this.#node.core.group.retention.deletedEarly),
+      ),
       counter("step_attempts_total", "Step attempts ended while this node was the leader", () =>
         counts.attempts(),
       ),

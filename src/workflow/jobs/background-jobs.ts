@@ -27,7 +27,7 @@ import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 /** Dependencies of all background jobs. */
 interface BackgroundJobsOptions
   extends OutboxPumpOptions,
-    Omit<RetentionScanOptions, "machine">,
+    Omit<RetentionScanOptions, "machine" | "registry">,
     StartQueuesOptions,
     ScheduleUpgradesOptions {
   /** Scheduler for background work that no caller waits for. */
@@ -39,8 +39,8 @@ export class BackgroundJobs {
   /** Must be notified of every change to a run. */
   readonly starts: StartQueues;
   readonly schedules: ScheduleUpgrades;
+  readonly retention: RetentionScan;
   readonly #outbox: OutboxPump;
-  readonly #retention: RetentionScan;
   /** The term in which the jobs work; null if this node does not lead, or the cluster is held. */
   readonly #term: () => number | null;
 
@@ -50,12 +50,12 @@ export class BackgroundJobs {
     this.starts = new StartQueues(options);
     this.schedules = new ScheduleUpgrades(options);
     this.#outbox = new OutboxPump(options);
-    this.#retention = new RetentionScan({ ...options, scheduler: options.housekeeping });
+    this.retention = new RetentionScan({ ...options, scheduler: options.housekeeping });
   }
 
   /** Called once the state is loaded. */
   start(): void {
-    this.#retention.start();
+    this.retention.start();
   }
 
   /** Called when this node leads in `term` and has applied all earlier entries. */
@@ -90,7 +90,7 @@ export class BackgroundJobs {
   /** Stops the jobs and waits for work in progress. Idempotent. */
   async close(): Promise<void> {
     this.starts.close();
-    await Promise.all([this.#outbox.close(), this.#retention.close()]);
+    await Promise.all([this.#outbox.close(), this.retention.close()]);
   }
 }
 

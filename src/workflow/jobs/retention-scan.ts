@@ -6,24 +6,30 @@
  * is old enough by this node's monotonic clock, too.
  */
 import type { Machine } from "../../machine/machine.ts";
-import { RetentionPlan } from "../../machine/retention.ts";
+import { type EarlyDeletion, RetentionPlan } from "../../machine/retention.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { DEDUPE_WINDOW_MS, FOREVER_MS, type Retention } from "../../model/base/limits.ts";
 import { encodeCommand } from "../../model/commands/command.ts";
+import type { RunRecord } from "../../model/run-record.ts";
 import { expiresBetween } from "../../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
+import type { Registry } from "../execution/registry.ts";
 import type { Proposals } from "../leader/proposals.ts";
 
 export interface RetentionScanOptions {
   readonly state: StateReader;
   /** Returns the current state machine. */
-  readonly machine: () => Pick<Machine, "endedRuns" | "machineTime" | "deletedEarly">;
+  readonly machine: () => Pick<Machine, "endedRuns" | "machineTime" | "foreverChanges">;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
   /** The log clock in ms. The state machine's own clock does not advance while the log is idle. */
   readonly machineTimeNow: () => number;
   readonly retention: Retention;
+  readonly registry: Pick<Registry, "get" | "newest">;
+  readonly logger: Logger;
   /** The current term if this node leads and has applied all earlier entries; otherwise null. */
   readonly term: () => number | null;
   readonly onError: (error: unknown) => void;
@@ -34,6 +40,8 @@ const INTERVAL_MAX_MS = 60_000;
 const INTERVAL_MIN_MS = 1000;
 /** Number of scans within the shortest retention period. */
 const SCANS = 4;
+/** Time between warnings about runs that are deleted before their time, in ms. */
+const WARNING_INTERVAL_MS = 3_600_000;
 
 /**
  * The applied machine time at one moment. Everything with an earlier machine time was applied by then, because machine time never
@@ -47,12 +55,17 @@ interface Mark {
 
 /** Scans one group periodically. */
 export class RetentionScan {
+  /** Number of runs that this node has deleted before their time, because there were too many. */
+  deletedEarly = 0;
   readonly #options: RetentionScanOptions;
   readonly #intervalMs: number;
   readonly #tasks: TaskGroup;
   readonly #forever: ForeverRuns;
   /** Oldest first. All but the first are within the dedupe window. */
   readonly #marks: Mark[] = [];
+  /** Of the last such run: its age in ms, and the machine time at which it would have expired. */
+  #lastEarly = { ageMs: 0, expiresAt: 0 };
+  #warnedAt = -Infinity;
   #timer: TimerHandle | null = null;
   /** Stops waiting for the pending proposal. */
   #cancelWait: () => void = () => {};
@@ -63,6 +76,12 @@ export class RetentionScan {
     this.#forever = new ForeverRuns(options.state);
     const shortest = Math.min(options.retention.ageMs, DEDUPE_WINDOW_MS);
     this.#intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, shortest / SCANS));
+  }
+
+  /** The age at which the last run was deleted before its time, in ms; null once that run would have expired. */
+  get shortenedToMs(): number | null {
+    const { ageMs, expiresAt } = this.#lastEarly;
+    return this.#options.machineTimeNow() < expiresAt ? ageMs : null;
   }
 
   /** Starts scanning. */
@@ -126,6 +145,7 @@ export class RetentionScan {
       foreverRuns,
       retention,
       state,
+      retentionOf: proposals.knownLevel >= LEVELS.raisedRetention ? this.#retentionOf : undefined,
     });
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
       const rows: StateRow[] = [];
@@ -145,34 +165,63 @@ export class RetentionScan {
         source: "engine",
         owner: {
           proposalSettled: ({ type }) => {
+            if (type === "committed") this.#reportEarly(plan.early, machineTime);
             resolve(type === "committed");
           },
         },
       });
     });
   }
+
+  /** A version is usually removed from the code long before its runs expire. A retention on the newest one then applies. */
+  readonly #retentionOf = ({
+    workflowName,
+    workflowVersion,
+  }: RunRecord): number | null | undefined => {
+    const { registry } = this.#options;
+    const own = registry.get(workflowName, workflowVersion);
+    return own ? own.retentionMs : (registry.newest(workflowName)?.retentionMs ?? undefined);
+  };
+
+  #reportEarly(runs: readonly EarlyDeletion[], machineTime: number): void {
+    const { logger, scheduler, retention } = this.#options;
+    const last = runs.at(-1);
+    if (last === undefined) return;
+    this.deletedEarly += runs.length;
+    this.#lastEarly = { ageMs: machineTime - last.closedAt, expiresAt: last.expiresAt };
+    if (scheduler.now() < this.#warnedAt + WARNING_INTERVAL_MS) return;
+    this.#warnedAt = scheduler.now();
+    logger.warn(
+      {
+        ageMs: this.#lastEarly.ageMs,
+        runsMax: retention.endedRunsMax,
+        fix: "raise retention.runs",
+      },
+      "retention.runs deletes runs before their time; a start with the id of such a run runs again",
+    );
+  }
 }
 
 /**
  * Counts the ended runs of one group that are retained permanently. They are stored in order of their end, so each is counted once,
- * unless a caller has deleted a run or a snapshot has replaced the machine.
+ * unless a caller has deleted one, a raised retention has added one, or a snapshot has replaced the machine.
  */
 class ForeverRuns {
   readonly #state: StateReader;
   /** Number of those that ended before `#countedBefore`, a machine time in ms. */
   #counted = 0;
   #countedBefore = 0;
-  #basis: { readonly machine: object; readonly deletedEarly: number } | null = null;
+  #basis: { readonly machine: object; readonly foreverChanges: number } | null = null;
 
   constructor(state: StateReader) {
     this.#state = state;
   }
 
   /** Returns their number. More runs may end at or after `machineTime`, but none before it. */
-  async count(machine: Pick<Machine, "machineTime" | "deletedEarly">): Promise<number> {
-    const { machineTime, deletedEarly } = machine;
-    if (this.#basis?.machine !== machine || this.#basis.deletedEarly !== deletedEarly) {
-      this.#basis = { machine, deletedEarly };
+  async count(machine: Pick<Machine, "machineTime" | "foreverChanges">): Promise<number> {
+    const { machineTime, foreverChanges } = machine;
+    if (this.#basis?.machine !== machine || this.#basis.foreverChanges !== foreverChanges) {
+      this.#basis = { machine, foreverChanges };
       this.#counted = 0;
       this.#countedBefore = 0;
     }

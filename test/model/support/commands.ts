@@ -234,6 +234,10 @@ const retire: fc.Arbitrary<Retire> = fc.record<Retire>(
       }),
       { minLength: 1, maxLength: 3 },
     ),
+    kept: fc.array(fc.record({ ...ref, runNumber: anyNumber, retentionMs: anyNumber }), {
+      minLength: 1,
+      maxLength: 3,
+    }),
   },
   { requiredKeys: ["type", "runs", "requests", "requestsBefore"] },
 );

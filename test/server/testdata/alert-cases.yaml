@@ -84,6 +84,21 @@ tests:
               summary: "The data directory of a has 9GiB"
               description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
 
+  - name: the limit on the number of runs begins to delete after ten minutes
+    interval: 1m
+    input_series:
+      - series: 'raftwork_runs_deleted_early_total{job="shop",instance="a"}'
+        values: 0x10 120+120x10
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftworkRunsDeletedEarly, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RaftworkRunsDeletedEarly
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: Ended runs are deleted before their retention has passed
+              description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
+
   - name: timers are on time for 20 minutes, then a tenth of them is late
     interval: 1m
     input_series:
