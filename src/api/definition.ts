@@ -223,6 +223,19 @@ export function definitionDetails(definition: unknown): DefinitionDetails | unde
     : undefined;
 }
 
+/** True for what looks like a definition, but was not made by this copy of the package. */
+export function isOfAnotherCopy(value: unknown): value is AnyWorkflow {
+  const { name, version } = Object(value) as Partial<AnyWorkflow>;
+  const isAlike = typeof name === "string" && typeof version === "number" && Object.isFrozen(value);
+  return isAlike && definitionDetails(value) === undefined;
+}
+
+/** Describes, for an error, a value that is not a definition of this package. */
+export function describeDefinition(value: unknown): string {
+  if (!isOfAnotherCopy(value)) return describeValue(value);
+  return `${JSON.stringify(value.name)}, which another copy has defined. Two copies of raftwork are loaded: see "npm ls raftwork", and keep it out of bundles`;
+}
+
 /** Adds warnings to a definition, and returns it. */
 export function withWarnings<W extends object>(definition: W, warnings: readonly string[]): W {
   const details = definitions.get(definition);
@@ -254,7 +267,7 @@ function checkOnFailure(
     throw new InvalidArgumentError({
       field,
       expected: "a workflow from defineWorkflow() that has no input schema",
-      found: details === undefined ? describeValue(handler) : "a graph, or one with a schema",
+      found: details === undefined ? describeDefinition(handler) : "a graph, or one with a schema",
     });
   }
   return encodeFailureHandler({

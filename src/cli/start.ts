@@ -4,7 +4,12 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
+import {
+  type AnyWorkflow,
+  definitionDetails,
+  describeDefinition,
+  isOfAnotherCopy,
+} from "../api/definition.ts";
 import type { Interceptor } from "../api/interceptors.ts";
 import { readConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -14,6 +19,7 @@ import { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import type { ServeOptions } from "../server/access/serve-options.ts";
 import { serve } from "../server/serve.ts";
 import { importModule } from "../util/import-module.cjs";
+import type { Logger } from "../util/logger.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { ConfigFlags } from "./main.ts";
@@ -29,9 +35,8 @@ export async function start(module: string, flags: ConfigFlags): Promise<void> {
   const workflows = await loadWorkflows(module);
   const exported = await load(module);
   // The exports of a CommonJS module are in its default export.
-  const { interceptors } = { ...Object(exported["default"]), ...exported } as {
-    interceptors?: Interceptor[];
-  };
+  const all = { ...Object(exported["default"]), ...exported } as { interceptors?: Interceptor[] };
+  const interceptors = interceptorsIn(all.interceptors, logger);
   const runtime = await WorkflowRuntime.open({
     closeOn: STOP_SIGNALS,
     ...options,
@@ -41,6 +46,21 @@ export async function start(module: string, flags: ConfigFlags): Promise<void> {
   const count = workflows.length === 1 ? "1 workflow" : `${workflows.length} workflows`;
   const where = served === null ? "" : `  ${await startServer(runtime, served)}`;
   process.stdout.write(`${asTerminalText(runtime.nodeId)} is up: ${count}.${where}\n`);
+}
+
+/** The name is common, so an export that has nothing of an interceptor is taken to be the application's own. */
+function interceptorsIn(
+  exported: Interceptor[] | undefined,
+  logger: Logger,
+): Interceptor[] | undefined {
+  const seemsOurs = (one: unknown): boolean => "step" in Object(one) || "metadata" in Object(one);
+  if (exported === undefined || [exported].flat().some(seemsOurs)) return exported;
+  if ([exported].flat().length > 0)
+    logger.warn(
+      { fix: "export a list of objects with a function metadata or step" },
+      "the module's export `interceptors` is ignored",
+    );
+  return undefined;
 }
 
 /** Opens the server and returns its URL. If that fails, closes the node. */
@@ -87,7 +107,9 @@ export async function loadWorkflows(module: string): Promise<AnyWorkflow[]> {
   const workflows = workflowsIn(exported);
   if (workflows.length === 0) {
     const names = Object.keys(exported).join(", ");
-    const found = names === "" ? "no exports" : `exports ${names}`;
+    const foreign = Object.values(exported).flat().find(isOfAnotherCopy);
+    const listed = names === "" ? "no exports" : `exports ${names}`;
+    const found = foreign === undefined ? listed : describeDefinition(foreign);
     const expected = "a module that exports workflows made by defineWorkflow";
     throw new InvalidArgumentError({ field: module, expected, found });
   }

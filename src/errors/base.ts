@@ -22,6 +22,24 @@ export abstract class RaftworkError extends Error {
   }
 }
 
+// A library may bring its own copy of this package, whose errors are to pass `instanceof` too.
+Object.defineProperty(RaftworkError, Symbol.hasInstance, {
+  value(this: { readonly prototype: object; readonly name: string }, value: unknown): boolean {
+    if (typeof value !== "object" || value === null) return false;
+    const names: unknown[] = [];
+    for (
+      let one: unknown = Object.getPrototypeOf(value);
+      one !== null;
+      one = Object.getPrototypeOf(one)
+    ) {
+      if (one === this.prototype) return true;
+      if (one === RaftworkError.prototype) return false;
+      names.push((one as { constructor?: { name?: unknown } }).constructor?.name);
+    }
+    return names.includes("RaftworkError") && names.includes(this.name);
+  },
+});
+
 /** Returns the message of a thrown value as a suffix for another message; "" if it has none or cannot be read. */
 export function textOf(cause: unknown): string {
   try {

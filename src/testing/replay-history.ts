@@ -2,7 +2,7 @@
  * Records histories as text, and replays them against a workflow definition as a node does when it recovers a run. This shows before a
  * deployment whether new code takes a different path. No step is run, and nothing is written.
  */
-import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
+import { type AnyWorkflow, definitionDetails, describeDefinition } from "../api/definition.ts";
 import type { HistoryEvent } from "../api/description.ts";
 import { originalOf } from "../api/history-view.ts";
 import { describeValue } from "../api/options.ts";
@@ -62,7 +62,7 @@ export async function replayHistory(
     throw new InvalidArgumentError({
       field: "replayHistory: definition",
       expected: "a definition from this package's defineWorkflow()",
-      found: typeof definition,
+      found: describeDefinition(definition),
     });
   }
   const events = await readEvents(history);

@@ -42,6 +42,22 @@ test.each(["start", "replay"])(
   },
 );
 
+test("a module's own export `interceptors` is ignored with a warning, a wrong one of ours is refused", async () => {
+  const start = async (interceptors: string): Promise<string> => {
+    const stop =
+      "process.stdout.write = (text) => { console.error(text); if (/is up/.test(text)) process.exit(0); };";
+    await write(
+      "app/own.ts",
+      `${WORKFLOWS}\nexport const interceptors = ${interceptors};\n${stop}`,
+    );
+    return shell.run("raftwork start app/own.ts --data-dir own");
+  };
+  for (const own of ["{ request: [] }", "[(request) => request]"]) {
+    expect(await start(own)).toMatch(/export `interceptors` is ignored.* is up: 1 workflow/s);
+  }
+  expect(await start("[{ step: 3 }]")).toMatch(/interceptors\[0\].step.*exit code 2/s);
+});
+
 test("a module that throws shows where, and does not count as a blocked run", async () => {
   await write("throws.mjs", 'throw new Error("no key");');
   expect(await shell.run("raftwork replay throws.mjs")).toMatch(

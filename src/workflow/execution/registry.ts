@@ -4,6 +4,7 @@ import {
   type AnyWorkflow,
   type DefinitionDetails,
   definitionDetails,
+  describeDefinition,
 } from "../../api/definition.ts";
 import type { CheckedQueue } from "../../api/queue.ts";
 import { InvalidArgumentError, WorkflowAlreadyRegisteredError } from "../../errors/index.ts";
@@ -63,7 +64,7 @@ export class Registry {
       throw new InvalidArgumentError({
         field: "the workflow to register",
         expected: "a definition from this package's defineWorkflow()",
-        found: typeof definition === "object" ? "another object" : typeof definition,
+        found: describeDefinition(definition),
       });
     }
     const { name, version } = definition;

@@ -8,9 +8,10 @@ import {
   type AnyWorkflow,
   type DefinitionDetails,
   definitionDetails,
+  describeDefinition,
 } from "../../../api/definition.ts";
 import { declaredSchema, type SignalInput, signalRequest } from "../../../api/message-requests.ts";
-import { checkFlag, describeValue, oneOf, optionsObject } from "../../../api/options.ts";
+import { checkFlag, oneOf, optionsObject } from "../../../api/options.ts";
 import type { ChildOptions, InnerStartOptions } from "../../../api/other-runs.ts";
 import type { SignalOptions } from "../../../api/run.ts";
 import { unwrapResult } from "../../../api/run-handle.ts";
@@ -355,7 +356,7 @@ function checkDefinition(definition: AnyWorkflow, field: string): DefinitionDeta
   throw new InvalidArgumentError({
     field: `${field}: the workflow`,
     expected: "a definition: what defineWorkflow() has returned",
-    found: describeValue(definition),
+    found: describeDefinition(definition),
   });
 }
 
