@@ -46,14 +46,7 @@ export type Named<W> = W extends keyof WorkflowNames
 export interface WorkflowClient extends ScheduleCalls {
   /**
    * Starts a run, or returns an existing one with the same workflow id, depending on `ifRunning` and `ifClosed`.
-   * @throws {InvalidArgumentError} for an unknown option or a value out of range.
-   * @throws {ValidationError} if the input does not match the definition's schema.
-   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
-   * @throws {WorkflowAlreadyStartedError} if the run exists and `ifRunning` or `ifClosed` is "fail".
-   * @throws {WorkflowIdConflictError} if the id belongs to another workflow.
-   * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be stored.
-   * @throws {OutcomeUnknownError} if `callTimeout` has expired and the start may have taken effect.
-   * @throws {RunEndedError} or {HistoryLimitError} if the existing run cannot accept `signal`.
+   * @throws {RaftworkError} if the start is refused; see its `code`. After `ERR_OUTCOME_UNKNOWN`, repeat it with the same `workflowId`.
    *
    * @example
    * ```ts

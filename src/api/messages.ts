@@ -54,6 +54,13 @@ export type InputOfFn<Fn> = Fn extends (...input: infer A) => unknown ? A : neve
 export type AnswerOfFn<Fn> = Fn extends (...input: never) => infer R ? Awaited<R> : never;
 /** Payload argument of `signal`. It may be omitted if the payload type is null. */
 export type PayloadArgs<P> = [P] extends [null] ? [payload?: null] : [payload: P];
+/**
+ * Arguments of `signal` after the name. For a wrong name, P is every declared payload. The payload is optional if one of them is null, so
+ * that the compiler reports the name and not the number of arguments.
+ */
+export type SignalArgs<P, O> = [Extract<P, null>] extends [never]
+  ? [payload: P, options?: O]
+  : [payload?: P, options?: O];
 
 const schemas = new WeakMap<object, StandardSchemaV1>();
 

@@ -3,7 +3,7 @@
  * only.
  */
 import type { AnyWorkflow, InputOf, OutputOf, SignalsOf } from "./definition.ts";
-import type { NameIn, None, PayloadArgs, PayloadOf, Signals } from "./messages.ts";
+import type { NameIn, None, PayloadOf, SignalArgs, Signals } from "./messages.ts";
 import type { SignalOfStart, SignalOptions, StartArgs, StartOptions } from "./run.ts";
 
 /** Options for starting a run from a workflow function. */
@@ -47,7 +47,7 @@ export interface OtherRun<S extends Signals = None> {
     ? (name: string, payload?: unknown, options?: SignalOptions) => Promise<void>
     : <K extends NameIn<S>>(
         name: K,
-        ...args: [...PayloadArgs<PayloadOf<S[K]>>, options?: SignalOptions]
+        ...args: SignalArgs<PayloadOf<S[K]>, SignalOptions>
       ) => Promise<void>;
   /**
    * Requests cancellation of the run. Does nothing if cancellation was already requested or the run has ended.

@@ -21,6 +21,7 @@ import type {
   PayloadArgs,
   PayloadOf,
   Queries,
+  SignalArgs,
   Signals,
   Updates,
 } from "./messages.ts";
@@ -219,7 +220,7 @@ export interface WorkflowRun<
     ? (name: string, payload?: unknown, options?: SignalOptions) => Promise<void>
     : <K extends NameIn<S>>(
         name: K,
-        ...args: [...PayloadArgs<PayloadOf<S[K]>>, options?: SignalOptions]
+        ...args: SignalArgs<PayloadOf<S[K]>, SignalOptions>
       ) => Promise<void>;
   /**
    * Queries the run and returns the result of its handler (`ctx.onQuery`). The result reflects everything that was acknowledged before the

@@ -128,13 +128,17 @@ export type ContinueArgs<Input> = [Input] extends [void]
 
 /** `waitForSignal` of a definition that declares no signals: it accepts any name. */
 export interface WaitForAnySignal {
+  /** Waits for the next signal with this name. One that arrived earlier is returned at once. */
   <P = unknown>(name: string): Promise<P>;
+  /** Waits for the next signal with this name. Returns undefined after the timeout; a later signal goes to the next wait. */
   <P = unknown>(name: string, options: { timeout: Duration }): Promise<P | undefined>;
 }
 
 /** `waitForSignal` of a definition that declares its signals. */
 export interface WaitForSignal<S extends Signals> {
+  /** Waits for the next signal with this name. One that arrived earlier is returned at once. */
   <K extends NameIn<S>>(name: K): Promise<PayloadOf<S[K]>>;
+  /** Waits for the next signal with this name. Returns undefined after the timeout; a later signal goes to the next wait. */
   <K extends NameIn<S>>(
     name: K,
     options: { timeout: Duration },

@@ -65,6 +65,13 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
+/** The options that `loadConfig` returns. It converts sizes to numbers. */
+export type LoadedOptions = RuntimeOptions & {
+  [Size in "maxResidentBytes" | "payloadBytesMax" | "historyBytesMax" | "inFlightBytesMax"]?:
+    | number
+    | undefined;
+};
+
 /** Variables with the RAFTWORK_ prefix that are not options. */
 const OTHER_VARIABLES: ReadonlySet<string> = new Set([
   "RAFTWORK_CONFIG",
@@ -82,10 +89,10 @@ const SERVICE_LINK =
  * override both in code, write `{ ...(await loadConfig()), dataDir }`. Implausible values become process warnings.
  * @throws {InvalidArgumentError} for an unknown name, with the closest valid one, and for a value that cannot be parsed, with its line.
  */
-export async function loadConfig(sources: ConfigSources = {}): Promise<RuntimeOptions> {
+export async function loadConfig(sources: ConfigSources = {}): Promise<LoadedOptions> {
   const { options, warnings } = await readConfig(sources);
   for (const warning of warnings) process.emitWarning(warning, { code: "RAFTWORK_CONFIG" });
-  return options;
+  return options as LoadedOptions;
 }
 
 /** Like {@link loadConfig}, but also returns the origin of each option. Warnings are returned, not emitted. */

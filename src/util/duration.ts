@@ -3,10 +3,13 @@ import { types } from "node:util";
 import { InvalidArgumentError } from "../errors/index.ts";
 
 /**
- * Milliseconds, or a number with a unit: `"1.5s"`, `"2h"`, `"30d"`. Calls made at run time, such as `ctx.sleep(due - ctx.now())`, treat a
+ * Milliseconds, or a number with a unit: `"1.5s"`, `"2h"`, `"3 days"`. Calls made at run time, such as `ctx.sleep(due - ctx.now())`, treat a
  * negative duration as 0.
  */
-export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d" | "w"}`;
+export type Duration =
+  | number
+  | `${number}${"ms" | "s" | "m" | "h" | "d" | "w"}`
+  | `${number} ${"millisecond" | "second" | "minute" | "hour" | "day" | "week"}${"" | "s"}`;
 
 /**
  * Longest duration that is accepted: 1,000 years of 365.25 days, in ms. Its sum with a time since
@@ -28,7 +31,7 @@ const GRAMMAR = /^(-?\d+(?:\.\d+)?)(ms|s|m|h|d|w)$/;
 /**
  * Parses a duration to whole milliseconds, rounded up so that a wait is never shorter than requested. `field` is the name of the option as
  * the caller spells it.
- * @throws {InvalidArgumentError} unless the value is finite, from 0 to 1,000 years, and without spaces, sign or exponent.
+ * @throws {InvalidArgumentError} unless the value is finite, from 0 to 1,000 years, and without sign or exponent.
  */
 export function parseDuration(value: Duration, field: string): number {
   return wholeMs(millisecondsOf(value), value, field);
@@ -52,10 +55,7 @@ export const DURATION_FORMS = "a duration such as 500ms, 1.5s, 1m30s, 2h or 30d"
 const PART =
   /(\d+(?:\.\d+)?)(?:(ms|msecs?|milliseconds?)|(s|secs?|seconds?)|(m|mins?|minutes?)|(h|hrs?|hours?)|(d|days?)|(w|weeks?))(?![a-z])/giy;
 
-/**
- * Parses a duration from a file or a flag, where `1 min`, `30 days` and `1m30s` are accepted too. Returns undefined for any other text.
- * Code keeps the narrow grammar of {@link Duration}: a value that was rejected in a workflow must be rejected again in replay.
- */
+/** Converts a text such as `1 min`, `30 days` or `1m30s` to the short form. Returns undefined if it is no duration. */
 export function durationOfText(input: string): Duration | undefined {
   const text = input.replaceAll(/\s/g, "");
   if (GRAMMAR.test(text)) return text as Duration;
@@ -71,6 +71,11 @@ export function durationOfText(input: string): Duration | undefined {
   return `${Number(totalMs.toFixed(6))}ms`;
 }
 
+/** True for a text that is a duration, but not in the short form, such as `3d`. */
+export function isLongForm(input: unknown): boolean {
+  return typeof input === "string" && !GRAMMAR.test(input) && !Number.isNaN(textToMs(input));
+}
+
 /** Returns the ms since 1970 of a Date of any realm, and anything else unchanged. */
 export function timeToMs(time: unknown): unknown {
   return types.isDate(time) ? time.getTime() : time;
@@ -83,11 +88,7 @@ function millisecondsOf(input: unknown): number {
 
 function wholeMs(milliseconds: number, input: unknown, field: string): number {
   if (!Number.isFinite(milliseconds) || milliseconds < 0 || milliseconds > DURATION_MS_MAX) {
-    throw new InvalidArgumentError({
-      field,
-      expected: 'milliseconds, or a number with ms, s, m, h, d or w ("2h"), at most 1,000 years',
-      found: shown(input),
-    });
+    throw invalidDuration(input, field);
   }
   // Also turns -0 into 0.
   if (Number.isInteger(milliseconds)) return Math.max(0, milliseconds);
@@ -95,8 +96,17 @@ function wholeMs(milliseconds: number, input: unknown, field: string): number {
   return Math.max(0, Math.ceil(Number(milliseconds.toFixed(6))));
 }
 
+/** Returns the error for a value that is no duration. */
+export function invalidDuration(input: unknown, field: string): InvalidArgumentError {
+  const expected = 'milliseconds, or a number with ms, s, m, h, d or w ("2h"), at most 1,000 years';
+  return new InvalidArgumentError({ field, expected, found: shown(input) });
+}
+
 function textToMs(input: unknown): number {
-  const parts = typeof input === "string" ? GRAMMAR.exec(input) : null;
+  if (typeof input !== "string") return Number.NaN;
+  const sign = /^-\d/.test(input) ? "-" : "";
+  const parts =
+    GRAMMAR.exec(input) ?? GRAMMAR.exec(`${sign}${durationOfText(input.slice(sign.length))}`);
   const unitMs = UNIT_MS.get(parts?.[2] ?? "");
   return unitMs === undefined ? Number.NaN : Number(parts?.[1]) * unitMs;
 }

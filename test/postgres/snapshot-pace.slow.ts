@@ -68,8 +68,12 @@ test("a deleted run leaves the tables within two hours, for one snapshot", async
   const { url, index } = await withSnapshot();
   // Snapshots are compressed, so the one that has the run is known by its id.
   const [{ snapshot }] = await query(url, "select snapshot from raftwork.cluster");
-  const traces = () => one(url, `select (select count(*) from raftwork.snapshot where id = '${snapshot}')
-    + (select count(*) from raftwork.log where position('to-be-erased'::bytea in bytes) > 0)`);
+  const traces = () =>
+    one(
+      url,
+      `select (select count(*) from raftwork.snapshot where id = '${snapshot}')
+    + (select count(*) from raftwork.log where position('to-be-erased'::bytea in bytes) > 0)`,
+    );
   {
     await using runtime = await open(url);
     await runtime.getRun("erased").delete();

@@ -544,7 +544,7 @@ describe("options", () => {
       [{ dataDir, logger: silentLogger, logLevel: "info" }, "logLevel"],
       [{ dataDir, nonDurableAwait: "no" }, "nonDurableAwait"],
       [{ dataDir, callTimeout: -5 }, "callTimeout"],
-      [{ dataDir, lockTimeout: "1 s" }, "lockTimeout"],
+      [{ dataDir, lockTimeout: "1 month" }, "lockTimeout"],
       [{ dataDir, closeOn: ["SIGKILL"] }, "closeOn[0]"],
     ];
     for (const [options, field] of wrong) {

@@ -64,7 +64,7 @@ defineWorkflow({ name: "x", version: 1, retries: 5 }, async () => 1);
 const ttl: Duration = `${5 * 2}m`;
 void ttl;
 // @ts-expect-error no unit of that name
-const never: Duration = "5 minutes";
+const never: Duration = "5 months";
 void never;
 
 class CardDeclined extends Error {}

@@ -72,6 +72,8 @@ const RULE_VERSIONS = {
   reachesLastHandlers: 3,
   /** A saga waits for a shielded scope that was opened before it failed or was cancelled, as a run does. */
   keepsEarlierShields: 3,
+  /** A timer accepts a duration such as "3 days". Older runs decide that with a marker, because one may have caught the refusal. */
+  acceptsLongDurations: 3,
 } as const;
 
 /** The rules of one version, by name. */

@@ -47,7 +47,11 @@ export function makePromise<T>(
   const field = "ctx.promise: options";
   const { timeout, ...rest } = optionsObject(field, options, { known: ["timeout", "schema"] });
   const schema = checkSchema(rest.schema, `${field}.schema`);
-  const work = waitWork("ctx.promise", timeout === undefined ? undefined : { timeout });
+  const work = waitWork(
+    calls.executor,
+    "ctx.promise",
+    timeout === undefined ? undefined : { timeout },
+  );
   const { operations, run } = calls.executor;
   // The schema of a promise that timed out or was cancelled stays: its link may settle a fork.
   const forget = (value?: unknown): unknown => {

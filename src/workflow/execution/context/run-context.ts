@@ -33,7 +33,7 @@ import type {
 import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
-import { type Duration, parseTimeLeft, timeToMs } from "../../../util/duration.ts";
+import { type Duration, timeToMs } from "../../../util/duration.ts";
 import type { Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
 import { catchRejection } from "../../../util/thenable.ts";
@@ -48,7 +48,7 @@ import { handleQueries } from "./queries.ts";
 import { openVariable } from "./replicated-var.ts";
 import { runSaga, type SagaRun } from "./saga.ts";
 import { checkConcurrency, copyItems, runMap, runScope, scopeBounds } from "./scope-and-map.ts";
-import { assertFunction, ScopeOperations } from "./scope-operations.ts";
+import { assertFunction, ScopeOperations, timerMs } from "./scope-operations.ts";
 import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
 import { checkSignalHandler, handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
 
@@ -155,7 +155,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   sleep(duration: Duration): Promise<void> {
     this.#executor.enter("ctx.sleep()");
-    const durationMs = parseTimeLeft(duration, "ctx.sleep: duration");
+    const durationMs = timerMs(this.#executor, duration, "ctx.sleep: duration");
     return this.#calls.create("sleep", {
       name: "sleep",
       work: { type: "timer", due: { durationMs } },
@@ -213,7 +213,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     assertWellFormed(name, "ctx.scope: name");
     assertFunction(fn, "ctx.scope: fn");
     const run = (scope: Scope): Promise<T> => fn(this.#nested(scope));
-    const running = runScope(this.#calls, { name, run, ...scopeBounds(options) });
+    const running = runScope(this.#calls, { name, run, ...scopeBounds(this.#executor, options) });
     return this.#executor.trackPart(running, this.#calls.scope);
   }
 

@@ -10,13 +10,12 @@ import {
 } from "../../../errors/index.ts";
 import type { AfterFailure } from "../../../model/commands/call-facts.ts";
 import { isInstance } from "../../../model/failure.ts";
-import { parseTimeLeft } from "../../../util/duration.ts";
 import { cameFrom } from "../error-sources.ts";
 import type { RunExecutor } from "../executor.ts";
 import { NEVER, type Operation } from "../operation.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
-import { checkBoolean } from "./scope-operations.ts";
+import { checkBoolean, timerMs } from "./scope-operations.ts";
 
 /** What cancels a scope, and whether it is shielded from its parent's cancellation. */
 export interface ScopeBounds {
@@ -46,13 +45,13 @@ export interface MapCall<Item, T> {
 }
 
 /** Parses the options of `ctx.scope`. @throws {InvalidArgumentError} */
-export function scopeBounds(options: ScopeOptions | undefined): ScopeBounds {
+export function scopeBounds(executor: RunExecutor, options: ScopeOptions | undefined): ScopeBounds {
   const field = "ctx.scope: options";
   const known = ["timeout", "shield", "abortSignal", "afterFailure"];
   const { timeout, shield, abortSignal, afterFailure } = optionsObject(field, options, { known });
   return {
     isShielded: checkBoolean(shield, `${field}.shield`),
-    timeoutMs: timeout === undefined ? null : parseTimeLeft(timeout, `${field}.timeout`),
+    timeoutMs: timeout === undefined ? null : timerMs(executor, timeout, `${field}.timeout`),
     abortSignal: checkedSignal(`${field}.abortSignal`, abortSignal),
     afterFailure: checkAfterFailure(`${field}.afterFailure`, afterFailure),
   };

@@ -5,7 +5,12 @@
 
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError } from "../../../errors/index.ts";
-import { type Duration, parseTimeLeft } from "../../../util/duration.ts";
+import {
+  type Duration,
+  invalidDuration,
+  isLongForm,
+  parseTimeLeft,
+} from "../../../util/duration.ts";
 import type { RunExecutor } from "../executor.ts";
 import type { Operation, OperationOptions, OperationWork } from "../operation.ts";
 import type { Scope } from "../scope.ts";
@@ -36,11 +41,23 @@ export class ScopeOperations {
  * Returns the leader's work for a wait: none, or a timer if it has a timeout.
  * @throws {InvalidArgumentError} for invalid options.
  */
-export function waitWork(call: string, options: { timeout: Duration } | undefined): OperationWork {
+export function waitWork(
+  executor: RunExecutor,
+  call: string,
+  options: { timeout: Duration } | undefined,
+): OperationWork {
   const field = `${call}: options`;
   const { timeout } = optionsObject<{ timeout?: Duration }>(field, options, { known: ["timeout"] });
   if (timeout === undefined) return { type: "wait" };
-  return { type: "timer", due: { durationMs: parseTimeLeft(timeout, `${field}.timeout`) } };
+  return { type: "timer", due: { durationMs: timerMs(executor, timeout, `${field}.timeout`) } };
+}
+
+/** Parses the duration of a timer, which may come from a run's input. @throws {InvalidArgumentError} */
+export function timerMs(executor: RunExecutor, duration: Duration, field: string): number {
+  const needsMarker = isLongForm(duration) && !executor.call.rules.acceptsLongDurations;
+  if (needsMarker && !executor.patches.isPatched("raftwork:long-durations"))
+    throw invalidDuration(duration, field);
+  return parseTimeLeft(duration, field);
 }
 
 /** @throws {InvalidArgumentError} when `value` is not a function. */

@@ -51,10 +51,11 @@ export function waitForCondition(
 
 /** A duration counts from when a leader sets its timer, which may be after an outage. A schedule waits for a time, so it gets a deadline. */
 function conditionWork(
-  { run, now }: RunExecutor,
+  executor: RunExecutor,
   options: { timeout: Duration } | undefined,
 ): OperationWork {
-  const work = waitWork("ctx.condition", options);
+  const { run, now } = executor;
+  const work = waitWork(executor, "ctx.condition", options);
   if (run.workflowName !== SCHEDULE_WORKFLOW || work.type !== "timer") return work;
   if (!("durationMs" in work.due)) return work;
   return { type: "timer", due: { deadlineMs: Math.ceil(now + work.due.durationMs) } };
@@ -68,7 +69,7 @@ export function waitForSignal<P>(
 ): Promise<P | undefined> {
   const { executor, scope } = calls;
   assertWellFormed(name, "ctx.waitForSignal: name");
-  const work = waitWork("ctx.waitForSignal", options);
+  const work = waitWork(executor, "ctx.waitForSignal", options);
   const { signals } = executor;
   signals.checkWait(name);
   const base = countedAs("signal", name);
