@@ -104,7 +104,7 @@ export function invalidDuration(input: unknown, field: string): InvalidArgumentE
 
 function textToMs(input: unknown): number {
   if (typeof input !== "string") return Number.NaN;
-  const sign = /^-\d/.test(input) ? "-" : "";
+  const sign = input.startsWith("-") ? "-" : "";
   const parts =
     GRAMMAR.exec(input) ?? GRAMMAR.exec(`${sign}${durationOfText(input.slice(sign.length))}`);
   const unitMs = UNIT_MS.get(parts?.[2] ?? "");

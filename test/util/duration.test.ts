@@ -79,7 +79,7 @@ describe("parseTimeLeft", () => {
     { value: Number.NEGATIVE_INFINITY },
     { value: Number.POSITIVE_INFINITY },
     { value: DURATION_MS_MAX + 1 },
-    { value: "- 1s" },
+    { value: "--1s" },
     { value: "-1" },
     { value: null },
   ])("refuses $value", ({ value }) => {
