@@ -47,6 +47,9 @@ export function checkSchema(
   });
 }
 
+/** The test runtimes whose virtual time is advancing. It must wait for asynchronous schemas. */
+export const validationWatchers: Set<{ track(validation: Promise<unknown>): void }> = new Set();
+
 /**
  * Calls `use` with the schema's output for a value, or with the value itself if there is no schema. Unless the schema is asynchronous,
  * `use` is called before this returns, so the caller may then change the value.
@@ -62,7 +65,9 @@ export function withValidated<T>(
   assertDecoded(value);
   const result = schema["~standard"].validate(value);
   if (!isThenable(result)) return use(unwrapOutput(result, field));
-  return Promise.resolve(result).then((settled) => use(unwrapOutput(settled, field)));
+  const validation = Promise.resolve(result);
+  for (const watcher of validationWatchers) watcher.track(validation);
+  return validation.then((settled) => use(unwrapOutput(settled, field)));
 }
 
 function unwrapOutput(result: StandardResult<unknown>, field: string): unknown {

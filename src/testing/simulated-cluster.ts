@@ -80,7 +80,7 @@ export class SimulatedCluster {
   readonly nodes: MemoryNodes;
   readonly clock: TestClock;
   readonly pump: TestPump;
-  readonly steps: TestSteps = new TestSteps();
+  readonly steps: TestSteps;
   /** Events of the entry node. */
   readonly events: EventHub<RuntimeEvents>;
   readonly seed: number;
@@ -106,6 +106,7 @@ export class SimulatedCluster {
     this.#sides = [nodeIds];
     this.#options = options;
     this.#hooks = hooks;
+    this.steps = new TestSteps(options.logger);
     this.seed = seed;
     this.clock = clock;
     this.random = new SeededRandom(seed);

@@ -4,7 +4,7 @@
  *
  * Invariants: callbacks run one at a time, each as its own macrotask. Immediates run before timers, and no timer runs before it is due.
  * After each event of a run, housekeeping gets HOUSEKEEPING_MS, which is enough for an election. Then time jumps to the next timer of a
- * run or the test.
+ * run or the test. A long sleep of the test ends with HOUSEKEEPING_MS too, so that the work that became due is done when it returns.
  */
 import { invariant } from "../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
@@ -25,6 +25,9 @@ interface TestImmediate {
 
 /** Virtual time that housekeeping gets after each event, in ms: enough for a whole election. */
 const HOUSEKEEPING_MS = 500;
+
+/** A jump from this length on passes a scan for expired runs, in ms. */
+const LONG_JUMP_MS = 60_000;
 
 /** Virtual time, with its timers and immediates. */
 export class TestClock {
@@ -89,6 +92,11 @@ export class TestClock {
     const limit = this.#activeAt + HOUSEKEEPING_MS;
     const next = this.#first((timer) => !timer.isHousekeeping || timer.due <= limit);
     if (next === undefined) return false;
+    if (next.isOfTest && next.due - this.#now >= LONG_JUMP_MS) {
+      this.#now = next.due - HOUSEKEEPING_MS;
+      this.touch();
+      return true;
+    }
     this.#now = Math.max(this.#now, next.due);
     this.#timers.delete(next);
     this.#run(next);

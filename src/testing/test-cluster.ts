@@ -15,6 +15,7 @@ import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { pumpedEvents } from "./test-pump.ts";
 import { graphOf, TEST_OPTIONS, type TestRuntimeOptions } from "./test-runtime.ts";
+import type { MockOptions } from "./test-steps.ts";
 
 /** Options of a test cluster. Those of a test runtime apply to every node. */
 export interface TestClusterOptions extends TestRuntimeOptions {
@@ -110,8 +111,8 @@ export class TestCluster extends RunClient implements AsyncDisposable {
   }
 
   /** Replaces the function of all steps with this name on all nodes, from their next attempt on. Returns a function that removes the mock. */
-  mockStep(name: string, fn: StepFn<unknown>): () => void {
-    return this.#cluster.steps.mock(name, fn);
+  mockStep(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
+    return this.#cluster.steps.mock(name, fn, options);
   }
 
   /** Returns how often a step's function or its mock was called, across all nodes, runs, attempts and restarts. */
@@ -240,8 +241,9 @@ export class TestCluster extends RunClient implements AsyncDisposable {
     };
   }
 
-  /** Stops all nodes. Running steps are aborted. Idempotent. */
+  /** Stops all nodes, and warns of mocks that were never called. Running steps are aborted. Idempotent. */
   async close(): Promise<void> {
+    this.#cluster.steps.close();
     this.#cluster.close();
   }
 

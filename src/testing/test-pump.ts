@@ -10,6 +10,7 @@
 import { withCaller } from "../api/caller-stack.ts";
 import type { EventSource } from "../api/events.ts";
 import type { WorkflowService } from "../api/service.ts";
+import { validationWatchers } from "../api/standard-schema.ts";
 import { TestStalledError } from "../errors/index.ts";
 import { detached } from "../util/async-context.ts";
 import { systemScheduler } from "../util/scheduler.ts";
@@ -22,6 +23,8 @@ export interface StepsInFlight {
   readonly changes: number;
   /** Whether they wait for their own I/O or timers. */
   readonly areAtWork: boolean;
+  /** Counts an asynchronous schema as one of them. */
+  track(work: Promise<unknown>): void;
 }
 
 interface TestPumpOptions {
@@ -105,18 +108,24 @@ export class TestPump {
   #start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
+    validationWatchers.add(this.#options.steps);
     // The node's callbacks run in this loop, and must not inherit the async context of the caller that starts it.
     detached(() => this.#run()).then(
       () => {
-        this.#isRunning = false;
+        this.#stopped();
         // A caller may have started waiting while the last callback ran.
         if (this.#awaiting.size > 0) this.#start();
       },
       (error: unknown) => {
-        this.#isRunning = false;
+        this.#stopped();
         this.#rejectAll(error as Error);
       },
     );
+  }
+
+  #stopped(): void {
+    this.#isRunning = false;
+    validationWatchers.delete(this.#options.steps);
   }
 
   async #run(): Promise<void> {

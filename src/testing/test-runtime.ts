@@ -31,7 +31,7 @@ import { Registry } from "../workflow/execution/registry.ts";
 import type { WaitingRun } from "../workflow/group.ts";
 import { TestClock } from "./test-clock.ts";
 import { pumpedEvents, pumpedService, TestPump } from "./test-pump.ts";
-import { TestSteps } from "./test-steps.ts";
+import { type MockOptions, TestSteps } from "./test-steps.ts";
 
 /** Options of a test runtime. Options that a runtime also has mean the same here. */
 export interface TestRuntimeOptions
@@ -200,7 +200,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       options: parsed,
       clock,
       disk: new MemoryDisk({ seed, scheduler: clock.housekeeping }),
-      steps: new TestSteps(),
+      steps: new TestSteps(parsed.logger),
       random: new SeededRandom(seed),
       ids: new SeededIds(new SeededRandom(seed + 1)),
       logger,
@@ -241,7 +241,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
 
   /**
    * Replaces the function of all steps with this name from their next attempt on, including steps that compute a variable. The mock gets
-   * the same arguments. Returns a function that removes the mock.
+   * the same arguments. A compensation has the name of its step: `only` chooses one of them. Returns a function that removes the mock.
    *
    * @example
    * ```ts
@@ -249,8 +249,8 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * restore();
    * ```
    */
-  mockStep(name: string, fn: StepFn<unknown>): () => void {
-    return this.#parts.steps.mock(name, fn);
+  mockStep(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
+    return this.#parts.steps.mock(name, fn, options);
   }
 
   /** Returns how often a step's function or its mock was called, across all runs, attempts and restarts. */
@@ -302,8 +302,9 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     return this.#parts.commands.add(command, handler as CommandHandler);
   }
 
-  /** Closes the node. Running steps are aborted. Idempotent. */
+  /** Closes the node, and warns of mocks that were never called. Running steps are aborted. Idempotent. */
   async close(): Promise<void> {
+    this.#parts.steps.close();
     const core = this.#instance.core;
     if (core !== null) await this.#pump.during(core.close({ drainMs: 0 }));
   }

@@ -1,21 +1,44 @@
 /** Counts the calls of step functions in a test runtime, calls mocks in their place, and detects whether running steps have pending I/O. */
 import type { StepFn } from "../api/context.ts";
-import { describeValue } from "../api/options.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
+import { UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
+import type { Logger } from "../util/logger.ts";
 import { isThenable } from "../util/thenable.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
 import type { StepsInFlight } from "./test-pump.ts";
 
+/** Options of `mockStep`. */
+export interface MockOptions {
+  /** Replaces only the step, or only its compensation, which has the same name. @defaultValue both */
+  only?: "step" | "compensation" | undefined;
+}
+
+interface Mock extends MockOptions {
+  readonly name: string;
+  readonly fn: StepFn<unknown>;
+}
+
 /** The steps of one test runtime. */
 export class TestSteps implements StepsInFlight {
-  readonly #mocks = new Map<string, StepFn<unknown>>();
+  readonly #mocks = { step: new Map<string, Mock>(), compensation: new Map<string, Mock>() };
+  /** Mocks that have not been called, by name and `only`. */
+  readonly #unused = new Map<string, Mock>();
+  /** Names of the mocks that have replaced a compensation without being asked to. */
+  readonly #warned = new Set<string>();
+  readonly #logger: Logger | undefined;
   readonly #executions = new Map<string, number>();
   /** The process of each call in progress. */
   readonly #running = new Map<object, object>();
   #changes = 0;
   readonly #resources = new ActiveResources();
   readonly #deadProcesses = new WeakSet<object>();
+
+  /** Without a logger, warnings go to the process. */
+  constructor(logger: Logger | undefined) {
+    this.#logger = logger;
+  }
 
   get count(): number {
     return this.#running.size;
@@ -30,16 +53,36 @@ export class TestSteps implements StepsInFlight {
   }
 
   /** Replaces the function of all steps with this name. Returns a function that removes the mock. */
-  mock(name: string, fn: StepFn<unknown>): () => void {
+  mock(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
     assertWellFormed(name, "mockStep: name");
     if (typeof fn !== "function") {
       const found = describeValue(fn);
       throw new InvalidArgumentError({ field: "mockStep: fn", expected: "a function", found });
     }
-    this.#mocks.set(name, fn);
+    const { only } = optionsObject("mockStep: options", options, { known: ["only"] });
+    if (![undefined, "step", "compensation"].includes(only)) {
+      const [expected, found] = ['"step" or "compensation"', describeValue(only)];
+      throw new InvalidArgumentError({ field: "mockStep: options.only", expected, found });
+    }
+    const mock = { name, fn, only };
+    const tables = only === undefined ? Object.values(this.#mocks) : [this.#mocks[only]];
+    for (const table of tables) table.set(name, mock);
+    this.#unused.set(`${only} ${name}`, mock);
     return () => {
-      if (this.#mocks.get(name) === fn) this.#mocks.delete(name);
+      for (const table of tables) if (table.get(name)?.fn === fn) table.delete(name);
     };
+  }
+
+  /** Warns of the mocks that were never called. */
+  close(): void {
+    for (const { name } of this.#unused.values())
+      this.#warn(name, "a mock was never called; check the name of its step");
+    this.#unused.clear();
+  }
+
+  /** Counts other work of the application as a running step, so that virtual time waits for it. */
+  track(work: Promise<unknown>): void {
+    this.#counted(work, this);
   }
 
   /** Returns how often a function of a step with this name was called. */
@@ -49,10 +92,10 @@ export class TestSteps implements StepsInFlight {
 
   /** Returns the interceptor of one process. It counts each call, and calls the mock if there is one. */
   interceptor(owner: object): StepInterceptor {
-    return (name, fn, wrap) => {
+    return (name, fn, wrap, undoes) => {
       const call = wrap((step) => {
         this.#executions.set(name, this.executions(name) + 1);
-        return (this.#mocks.get(name) ?? fn)(step);
+        return (this.#takeMock(name, undoes) ?? fn)(step);
       });
       return (step) => {
         if (this.count === 0) this.#resources.setBaseline();
@@ -66,6 +109,26 @@ export class TestSteps implements StepsInFlight {
     this.#deadProcesses.add(owner);
     this.#changes += 1;
     for (const [call, of] of this.#running) if (of === owner) this.#running.delete(call);
+  }
+
+  #takeMock(name: string, undoes: string | undefined): StepFn<unknown> | undefined {
+    const mock = this.#mocks[undoes === undefined ? "step" : "compensation"].get(name);
+    if (mock === undefined) return undefined;
+    this.#unused.delete(`${mock.only} ${name}`);
+    // A compensation of `addCompensation` has a name of its own.
+    const isShared = undoes !== undefined && undoes !== UNDOES_UNNAMED && mock.only === undefined;
+    if (isShared && !this.#warned.has(name)) {
+      this.#warned.add(name);
+      const advice = 'pass { only: "step" } or { only: "compensation" } to mockStep';
+      this.#warn(name, `the mock of a step has replaced its compensation too; ${advice}`);
+    }
+    return mock.fn;
+  }
+
+  #warn(stepName: string, message: string): void {
+    if (this.#logger !== undefined) this.#logger.warn({ stepName }, message);
+    else
+      process.emitWarning(`mockStep(${JSON.stringify(stepName)}): ${message}`, "RaftworkWarning");
   }
 
   #counted(returned: unknown, owner: object): unknown {

@@ -116,12 +116,13 @@ export interface ExecutorOptions {
 
 /**
  * Returns the function to run instead of a step's own. Called once for each step operation that is created. Test runtimes use it to count
- * and replace steps. `wrap` applies the application's interceptors.
+ * and replace steps. `wrap` applies the application's interceptors. `undoes` is set for a compensation, as in `CallFacts`.
  */
 export type StepInterceptor = (
   stepName: string,
   fn: StepFn<unknown>,
   wrap: StepWrapper,
+  undoes?: string,
 ) => StepFn<unknown>;
 
 const UNWRAPPED: StepWrapper = (fn) => fn;
@@ -139,6 +140,6 @@ export function intercepted(
   const wrap = isExempt ? UNWRAPPED : wrapStep;
   return {
     ...options,
-    work: { ...work, fn: interceptStep?.(name, work.fn, wrap) ?? wrap(work.fn) },
+    work: { ...work, fn: interceptStep?.(name, work.fn, wrap, work.undoes) ?? wrap(work.fn) },
   };
 }
