@@ -423,6 +423,7 @@ function addReplay(raftwork: Command): void {
     "data directory of a node, running or stopped",
   )
     .addOption(consistencyOption())
+    .option("--strict", "exit with 1 also if a run would go another way")
     .option("--skip-unknown", "skip workflows of which the module exports no version")
     .option("-c, --config <file>", "configuration with the keys of a stopped, encrypted directory")
     .option("--encryption-key-file <file>", "keys of a stopped, encrypted directory")

@@ -45,6 +45,8 @@ export interface SourceRun {
   readonly recorded: readonly string[];
   /** True if `pending` is complete. Only a node that executes the run knows that. */
   readonly isComplete: boolean;
+  /** Seq at which the run was suspended. Only a data directory shows it. */
+  readonly suspendedThrough?: number | null;
   readonly file?: string;
 }
 
@@ -188,7 +190,10 @@ async function* storedRuns(store: GroupStore): AsyncGenerator<SourceRun> {
     const recorded = keysOf(run.pendingOperations());
     const pending = recorded.filter((key) => machine.operation(run, key)?.isSettled !== true);
     const events = storedEvents(overlay, run, store.group);
-    yield { events, runNumber: run.runNumber, pending, recorded, isComplete: false };
+    const { runNumber } = run;
+    // A queued fork counts as suspended, although no leader has executed it.
+    const suspendedThrough = run.is("queuedFork") ? null : run.suspendedThrough;
+    yield { events, runNumber, pending, recorded, isComplete: false, suspendedThrough };
   }
 }
 

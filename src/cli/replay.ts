@@ -7,12 +7,17 @@ import { isAbsolute, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NonDeterminismError, NonDurableAwaitError } from "../errors/index.ts";
 import { isBuiltIn } from "../model/base/names.ts";
+import { compensatedSaga } from "../model/base/operation-key.ts";
+import { decodeFailureHandler } from "../model/commands/failure-handler.ts";
+import type { RunEvent } from "../model/history-event.ts";
+import { decodePayload } from "../model/values/payload-codec.ts";
 import { checkStart, feedHistory, openReplay } from "../testing/replay-history.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
 import { isPatchKey } from "../workflow/execution/patches.ts";
 import { Registry } from "../workflow/execution/registry.ts";
+import { describeThrown } from "../workflow/execution/run-inspector.ts";
 import { EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type SourceFlags, type SourceRun, sourceRuns } from "./replay-sources.ts";
@@ -22,6 +27,7 @@ import { loadWorkflows } from "./start.ts";
 /** Flags of `replay`. */
 export interface ReplayFlags extends SourceFlags, OutputFlags {
   readonly skipUnknown?: boolean | undefined;
+  readonly strict?: boolean | undefined;
 }
 
 /** What the new code does with one run. */
@@ -29,7 +35,7 @@ interface Verdict {
   readonly outcome: "same" | "diverges" | "blocked";
   /** Null if the outcome is `same`. */
   readonly reason: string | null;
-  /** File and line of the function's last context call; null if the outcome is `same`, or the function made no call. */
+  /** File and line of the function's throw or last context call; null if the outcome is `same`, or the function made no call. */
   readonly location: string | null;
 }
 
@@ -46,7 +52,7 @@ const SAME: Verdict = { outcome: "same", reason: null, location: null };
 /** Number of runs that a line of the report names. */
 const NAMED_MAX = 3;
 
-/** Prints the report. Sets exit code 1 if a run would be blocked. @throws {CommandError} */
+/** Prints the report. Sets exit code 1 if a run would be blocked, or with `strict` diverges. @throws {CommandError} */
 export async function replay(
   module: string,
   files: readonly string[],
@@ -64,7 +70,8 @@ export async function replay(
     if (flags.json) writeLines(jsonLines([result]));
   }
   if (!flags.json) writeLines(report.lines(files.length > 0 ? "recorded" : "in flight"));
-  if (report.counts.blocked > 0) process.exitCode = EXIT.failed;
+  const { blocked, diverges } = report.counts;
+  if (blocked > 0 || (flags.strict && diverges > 0)) process.exitCode = EXIT.failed;
 }
 
 /** Replays each run, except those of the built-in workflows. */
@@ -73,10 +80,11 @@ export async function* replayAll(
   runs: AsyncIterable<SourceRun>,
   { skipUnknown }: Pick<ReplayFlags, "skipUnknown">,
 ): AsyncGenerator<ReplayResult> {
+  const isSkipped = (name: string): boolean =>
+    skipUnknown === true && registry.newest(name) === undefined;
   for await (const run of runs) {
     const { workflowId, workflowName, workflowVersion } = checkStart(run.events);
-    if (isBuiltIn(workflowName)) continue;
-    if (skipUnknown && registry.newest(workflowName) === undefined) continue;
+    if (isBuiltIn(workflowName) || isSkipped(workflowName)) continue;
     const { runNumber, file } = run;
     const name = { workflowId, runNumber, workflowName, workflowVersion, ...(file && { file }) };
     const definition = registry.get(workflowName, workflowVersion);
@@ -84,9 +92,42 @@ export async function* replayAll(
       const reason = "the module does not export this version of the workflow";
       yield { ...name, outcome: "blocked", reason, location: null };
     } else {
-      const replayed = openReplay(definition, run.events, runNumber ?? 1);
-      yield { ...name, ...(await verdictOf(replayed, run).finally(() => replayed.close())) };
+      const replayed = openReplay(definition, run.events, runNumber ?? 1, run.suspendedThrough);
+      const verdict = await verdictOf(replayed, run).finally(() => replayed.close());
+      const isOpen = runNumber !== null && verdict.outcome !== "blocked";
+      const reason = isOpen ? missingLater(run.events, registry, isSkipped) : null;
+      yield {
+        ...name,
+        ...(reason === null ? verdict : { outcome: "blocked", reason, location: null }),
+      };
     }
+  }
+}
+
+/** Names what an open run will need and the module lacks: its `onFailure` workflow, or the class of a value that it has not read yet. */
+function missingLater(
+  events: readonly RunEvent[],
+  registry: Registry,
+  isSkipped: (name: string) => boolean,
+): string | null {
+  const { onFailure } = checkStart(events);
+  const handler = onFailure === undefined ? null : decodeFailureHandler(onFailure);
+  if (handler !== null && !isSkipped(handler.workflowName)) {
+    const { workflowName, workflowVersion } = handler;
+    if (registry.get(workflowName, workflowVersion) === undefined)
+      return `the module does not export ${workflowName}@${workflowVersion}, the run's onFailure`;
+  }
+  try {
+    for (const { command } of events) {
+      const { type } = command;
+      if (type === "RunStart") decodePayload(command.input, "input");
+      else if (type === "Signal" || type === "Update") decodePayload(command.payload, command.name);
+      else if (type === "Checkpoint" && command.outcome.type === "value")
+        decodePayload(command.outcome.payload, command.key);
+    }
+    return null;
+  } catch (error) {
+    return String(error);
   }
 }
 
@@ -100,10 +141,20 @@ async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict
     await feedHistory(replayed, run.events);
     await replayed.runToEnd(isOld);
   } catch (error) {
-    return { outcome: "blocked", reason: blockReason(error), location: locationOf(executor) };
+    if (error instanceof NonDeterminismError && "cause" in error)
+      return thrownVerdict(executor, error.cause, `expected ${error.expectedKey || "a wait"}`);
+    return {
+      outcome: "blocked",
+      reason: blockReason(error),
+      location: locationOf(executor.lastCall),
+    };
   }
+  const thrown = executor.throws?.first;
+  if (thrown !== undefined && hasGotFurther(executor, run))
+    return thrownVerdict(executor, thrown.error, `waits for ${listed(run.pending)}`);
   const reason = divergence(executor, run);
-  if (reason !== null) return { outcome: "diverges", reason, location: locationOf(executor) };
+  if (reason !== null)
+    return { outcome: "diverges", reason, location: locationOf(executor.lastCall) };
   const [mismatch] = mismatches;
   if (mismatch === undefined) return SAME;
   const { key, path, difference } = mismatch;
@@ -113,6 +164,22 @@ async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict
     outcome: "diverges",
     reason: isPatchKey(key) ? `${key}: ${difference}` : value,
   };
+}
+
+/** True if the run waits for something that a function with an open throw has not reached. */
+function hasGotFurther(executor: RunExecutor, { pending, isComplete }: SourceRun): boolean {
+  const { operations, fork, ending, isPaused } = executor;
+  if (pending.some((key) => !operations.isCreated(key) && fork?.holds(key) !== true)) return true;
+  if (!isComplete || isPaused || pending.length === 0) return false;
+  const isNew = ({ key }: { key: string }): boolean =>
+    compensatedSaga(key) !== undefined && !pending.includes(key);
+  return ending?.type === "RunFail" || [...executor.pending()].some(isNew);
+}
+
+function thrownVerdict({ lastCall }: RunExecutor, error: unknown, expected: string): Verdict {
+  const { text, location } = describeThrown(error);
+  const reason = `${expected}, but the code throws ${text}`;
+  return { outcome: "blocked", reason, location: locationOf(location ?? lastCall) };
 }
 
 function blockReason(error: unknown): string {
@@ -148,9 +215,9 @@ function listed(keys: readonly string[]): string {
   return [...keys.slice(0, NAMED_MAX), ...(keys.length > NAMED_MAX ? ["…"] : [])].join(", ");
 }
 
-/** Returns the last context call as `file:line`, relative to the working directory. */
-function locationOf({ lastCall }: RunExecutor): string | null {
-  const [, source, line] = /^(.*):(\d+):\d+$/.exec(lastCall ?? "") ?? [];
+/** Returns a stack frame as `file:line`, relative to the working directory. */
+function locationOf(frame: string | null): string | null {
+  const [, source, line] = /^(.*):(\d+):\d+$/.exec(frame ?? "") ?? [];
   if (source === undefined) return null;
   const path = source.startsWith("file:") ? fileURLToPath(source) : source;
   return `${isAbsolute(path) ? relative(".", path) : path}:${line}`;

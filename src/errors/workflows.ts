@@ -188,7 +188,7 @@ export class ContextMisuseError extends RaftworkError {
 export class NonDeterminismError extends RaftworkError {
   readonly code = "ERR_NON_DETERMINISM";
   readonly retryable = false;
-  /** Operation key that comes next in the history. */
+  /** Operation key that comes next in the history, or that the run waits for. Empty if the run was suspended there. */
   readonly expectedKey: string;
   /** Operation keys that the function has created. */
   readonly createdKeys: readonly string[];
@@ -201,11 +201,18 @@ export class NonDeterminismError extends RaftworkError {
     definition: string;
     /** File, line and column of the last context call; null if unknown. */
     lastCall?: string | null;
+    /** What the function has thrown instead. The error becomes the cause. */
+    thrown?: { error: unknown; text: string; location: string | null } | undefined;
   }) {
+    const { expectedKey, thrown } = found;
+    const expected = expectedKey === "" ? "a wait" : `operation ${expectedKey}`;
+    const threw =
+      thrown && `threw ${thrown.text}${thrown.location ? ` at ${thrown.location}` : ""} and `;
     super(
       `Workflow ${JSON.stringify(found.workflowId)} (${found.definition}) diverged from its history: ` +
-        `expected operation ${found.expectedKey} at history index ${found.historyIndex}, ` +
-        `but the function created [${found.createdKeys.join(", ")}]${lastCallOf(found.lastCall)}`,
+        `expected ${expected} at history index ${found.historyIndex}, ` +
+        `but the function ${threw ?? ""}created [${found.createdKeys.join(", ")}]${lastCallOf(found.lastCall)}`,
+      thrown && { cause: thrown.error },
     );
     this.expectedKey = found.expectedKey;
     this.createdKeys = found.createdKeys;

@@ -85,14 +85,15 @@ export async function replayHistory(
   }
 }
 
-/** Prepares the replay of a history, with every check on. The caller must close it. */
+/** Prepares the replay of a history, with every check on. The caller must close it. `suspendedThrough` is that of an active run. */
 export function openReplay(
   definition: Pick<RegisteredWorkflow, "fn" | "steps">,
   events: readonly RunEvent[],
   runNumber: number,
+  suspendedThrough: number | null = null,
 ): ReplayedRun {
   return new ReplayedRun({
-    run: runOf(events, runNumber),
+    run: { ...runOf(events, runNumber), suspendedThrough },
     definition,
     settings: SETTINGS,
     scheduler: systemScheduler,

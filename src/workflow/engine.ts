@@ -278,7 +278,8 @@ export class WorkflowEngine implements ExecutorOwner {
       if (executor === null) continue;
       // The answer to the marker is now for this node to decide and record.
       if (executor.isGuessing) this.#cachedRuns.replay(slot, executor);
-      else this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
+      else if (!executor.checkThrows())
+        this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
   }
 

@@ -53,6 +53,7 @@ test("commands of replay.txt", async () => {
     ["same", "charge", 'ctx.sleep("1d")'],
     ["renamed", "reserve", 'ctx.sleep("1d")'],
     ["waits", "charge", 'ctx.waitForSignal("approve")'],
+    ["throws", "charge", "ctx.sleep(_order.trial.length)"],
   ] as const) {
     const { code, map } = transformSync(`src/${name}.ts`, source(first, wait), { sourcemap: true });
     await write(`${name}.mjs`, `${code}\n//# sourceMappingURL=${name}.mjs.map\n`);

@@ -1,12 +1,13 @@
 // Goal: a replay reports what changed code would do with each run in flight, and reports nothing for unchanged code. Method: a real node
 // with one waiting run of each case, read through its server, then from its stopped directory. The command itself is in replay.slow.ts.
-import { defineWorkflow, type WorkflowContext, WorkflowRuntime } from "raftwork";
+import { defineWorkflow, registerType, type WorkflowContext, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
-import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type ReplayResult, replayAll } from "../../src/cli/replay.ts";
 import { type SourceFlags, sourceRuns } from "../../src/cli/replay-sources.ts";
+import { valueTypes } from "../../src/model/values/value-types.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
-import { suiteDirectory } from "../support/directories.ts";
+import { suiteDirectory, temporaryDirectory } from "../support/directories.ts";
 import { hideSuiteVariables } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
@@ -59,7 +60,27 @@ const CASES: readonly Case[] = [
     name: "the code throws in place of a sleep",
     before: sleeps,
     after: (ctx) => ctx.step("pack", work).then(() => Promise.reject(new Error("bug"))),
-    expected: "diverges: waits for sleep#0, but the code fails the run",
+    expected: "blocked: waits for sleep#0, but the code throws Error: bug",
+  },
+  {
+    name: "the code throws in a saga before a wait",
+    before: (ctx) => ctx.saga("order", waits),
+    after: (ctx) => ctx.saga("order", () => Promise.reject(new Error("bug"))),
+    expected: "blocked: waits for order#0/signal:go#0, but the code throws Error: bug",
+    stopped: "diverges: the code fails the run",
+  },
+  {
+    name: "the code throws before a completed step",
+    before: (ctx) => ctx.step("pack", work).then(() => waits(ctx)),
+    after: () => Promise.reject(new Error("bug")),
+    expected: "blocked: expected step:pack#0, but the code throws Error: bug",
+  },
+  {
+    name: "the code catches its own throw",
+    before: waits,
+    after: (ctx) => Promise.reject(new Error("bug")).catch(() => ctx.step("release", work)),
+    expected: "diverges: waits for signal:go#0, but the code waits for step:release#0",
+    stopped: "same",
   },
   {
     name: "a wait is removed",
@@ -216,4 +237,35 @@ test.each(["node", "stopped"] as const)("unchanged code is the same for every ru
 test("no step runs, and no history changes", async () => {
   await using runtime = await WorkflowRuntime.open({ dataDir, logLevel: "silent" });
   expect([stepCalls, await historyLengths(runtime)]).toEqual([stepCallsOfNode, lengthsBefore]);
+});
+
+test("a module is reported if it lacks the onFailure version, or the class of a value that is not read yet", async () => {
+  const isMine = (value: object): boolean => value instanceof URLSearchParams;
+  const decode = (text: string): URLSearchParams => new URLSearchParams(text);
+  registerType({ name: "Params", is: isMine, encode: String, decode });
+  onTestFinished(() => void valueTypes.delete("Params"));
+  const alert = defineWorkflow({ name: "alert", version: 1 }, async () => {});
+  const watched = defineWorkflow({ name: "watched", version: 1, onFailure: alert }, async (ctx) =>
+    waits(ctx),
+  );
+  const flags = { dataDir: temporaryDirectory() };
+  const workflows = [watched, paused];
+  const runtime = await WorkflowRuntime.open({ ...flags, workflows, logLevel: "silent" });
+  await runtime.startWorkflow(watched);
+  await (await runtime.startWorkflow(paused)).signal("later", decode("a=1"));
+  await runtime.close();
+  const registry = new Registry();
+  for (const workflow of workflows) registry.add(workflow);
+  const verdicts = async (skipUnknown: boolean): Promise<unknown[]> => {
+    const all: unknown[] = [];
+    for await (const one of replayAll(registry, sourceRuns([], flags), { skipUnknown }))
+      all.push(verdict(one));
+    return all;
+  };
+  expect(await verdicts(true)).toEqual(["same", "same"]);
+  valueTypes.delete("Params");
+  expect(await verdicts(false)).toEqual([
+    "blocked: the module does not export alert@1, the run's onFailure",
+    expect.stringMatching(/^blocked: TypeNotRegisteredError: .*"Params"/),
+  ]);
 });

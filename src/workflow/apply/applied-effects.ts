@@ -78,6 +78,8 @@ export class AppliedEffects {
         return;
       case "timerSet":
         this.#dispatcher.timerSet(run, effect);
+        // The function of a follower may have thrown before the leader got here.
+        this.#slots.get(run)?.executor?.checkThrows();
         return;
       case "timerRemoved":
         this.#dispatcher.timerRemoved();
@@ -86,6 +88,7 @@ export class AppliedEffects {
         this.#ended(effect);
         return;
       case "runParked":
+        this.#slots.get(run)?.executor?.checkThrows();
         this.#slots.maybeSleep(this.#slots.get(run));
         return;
       case "attemptStarted":

@@ -166,6 +166,7 @@ export function asActive(
   return {
     ...run,
     lastSeq: run.historyLength - 1,
+    suspendedThrough: null,
     is: () => false,
     pending: () => undefined,
     pendingOperations: () => [],

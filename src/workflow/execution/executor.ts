@@ -10,7 +10,7 @@
  * its function has no effect.
  */
 
-import { ContextMisuseError, SagaFailedError } from "../../errors/index.ts";
+import { CancelledError, ContextMisuseError, SagaFailedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { COMMAND_NAME } from "../../model/base/names.ts";
@@ -41,6 +41,7 @@ import {
 import type { ForkMemory } from "./fork-memory.ts";
 import { FunctionExecution, type RunMetadata } from "./function-execution.ts";
 import type { MarkerOrder } from "./marker-order.ts";
+import { OpenThrows, type Thrown } from "./open-throws.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
 import { Patches } from "./patches.ts";
@@ -98,6 +99,8 @@ export class RunExecutor implements TurnTaker {
   openSagas = 0;
   /** Null unless the run is a fork with an inheritance. */
   fork: ForkMemory | null = null;
+  /** Null until the function, a handler or a saga throws. */
+  throws: OpenThrows | null = null;
   /** No more events will be fed: see `runToEnd`. */
   #hasAllEvents = false;
   #now = 0;
@@ -246,7 +249,7 @@ export class RunExecutor implements TurnTaker {
    */
   get mayDispatch(): boolean {
     if (this.#halted || this.isInTurn || this.consumedThrough < this.#cancelSeq) return false;
-    return this.progress.hasCaughtUp(this.consumedThrough);
+    return this.progress.hasCaughtUp(this.consumedThrough) && this.throws?.isUndecided !== true;
   }
 
   /** True if the function has not ended and waits for nothing that the log could deliver. */
@@ -323,6 +326,7 @@ export class RunExecutor implements TurnTaker {
 
   /** Delivers the head of the queue, or settles the condition that holds. */
   turn(): void {
+    if (this.throws !== null) this.checkThrows();
     if (this.#state !== "ready") return;
     this.#state = "turn";
     const evaluated = this.#evaluated;
@@ -367,6 +371,7 @@ export class RunExecutor implements TurnTaker {
       return;
     }
     this.#state = "idle";
+    if (this.throws !== null && this.checkThrows()) return;
     if (this.awaitsForeign) {
       this.#onNonDurableAwait();
       // That may have blocked the run.
@@ -394,6 +399,20 @@ export class RunExecutor implements TurnTaker {
     if (this.progress.state !== "live") return created;
     this.#beforeCancel = [...held, ...created.filter(hasEffect)];
     return created.filter((operation) => !hasEffect(operation));
+  }
+
+  /** Opens a throw, unless the error is a cancellation. The caller deletes it from `throws` if the run goes on after it. */
+  threw(error: unknown): Thrown {
+    const thrown = { error };
+    if (!isInstance(error, CancelledError)) (this.throws ??= new OpenThrows(this)).all.add(thrown);
+    return thrown;
+  }
+
+  /** Blocks the run, and returns true, if its function has thrown where the state shows that the run got further. */
+  checkThrows(): boolean {
+    const key = this.#halted || this.isInTurn ? null : (this.throws?.contradiction() ?? null);
+    if (key !== null) this.block(this.#inspector.divergence(this.consumedThrough + 1, key));
+    return key !== null;
   }
 
   /** Called when a listener on one of the function's abort signals throws. */
@@ -618,6 +637,7 @@ export class RunExecutor implements TurnTaker {
     this.#queries?.clear();
     this.continuation.clear();
     this.#evaluated = null;
+    this.throws = null;
     this.call.forget();
   }
 }

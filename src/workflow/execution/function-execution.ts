@@ -269,6 +269,7 @@ export class FunctionExecution {
     if (ending.type === "RunFail" && ending.kind === "cancelled") {
       this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
     } else if (scope.cancelledBy === null || !isCancellation(error)) {
+      this.#executor.threw(error);
       if (!this.#rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
       else this.#record({ failedHandler: causes.failedHandler ?? ending });
     }
@@ -285,7 +286,9 @@ export class FunctionExecution {
   };
 
   readonly #threw = (error: unknown): void => {
-    this.#functionEnded({ type: "threw", error: withOrderAdvice(error, this.#fn) });
+    const advised = withOrderAdvice(error, this.#fn);
+    if (this.#executor.continuation.next === null) this.#executor.threw(error);
+    this.#functionEnded({ type: "threw", error: advised });
   };
 
   #functionEnded(end: FunctionEnd): void {

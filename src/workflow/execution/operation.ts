@@ -278,6 +278,10 @@ export class Operation {
     return this.#count ?? { attemptsBefore: 0, since: this.calledAt, uncountedAttempts: 0 };
   }
 
+  get hasFailedAttempt(): boolean {
+    return (this.#count?.newestFailed ?? 0) > 0;
+  }
+
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     const { counted } = this;

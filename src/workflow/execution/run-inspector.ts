@@ -1,6 +1,7 @@
 /** RunInspector checks that a run's function does on this node what its history records, and builds the errors for when it does not. */
 import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts";
 import type { Outcome } from "../../model/commands/command.ts";
+import { failureOf } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { ExecutorOwner } from "./executor-owner.ts";
@@ -66,7 +67,8 @@ export class RunInspector {
 
   /** Builds the error for a history event whose operation the function has not created. */
   divergence(historyIndex: number, expectedKey: string): NonDeterminismError {
-    const { run } = this.#executor;
+    const { run, throws } = this.#executor;
+    const thrown = throws?.first;
     return new NonDeterminismError({
       workflowId: run.workflowId,
       expectedKey,
@@ -74,6 +76,7 @@ export class RunInspector {
       historyIndex,
       definition: `${run.workflowName} version ${run.workflowVersion}`,
       lastCall: this.lastCall,
+      thrown: thrown && { ...thrown, ...describeThrown(thrown.error) },
     });
   }
 
@@ -138,6 +141,15 @@ export function describeCallSite(site: CallSite | null): string | null {
   const [here = ""] = locationsOf(captureCallSite(captureCallSite));
   const ownFolder = here.slice(0, Math.max(here.lastIndexOf("/"), here.lastIndexOf("\\")) + 1);
   return locations.find((location) => ownFolder === "" || !location.includes(ownFolder)) ?? null;
+}
+
+/** Returns an error as text, and its first frame outside of Node.js and of packages; null if it has none. */
+export function describeThrown(error: unknown): { text: string; location: string | null } {
+  const { name, message, stack } = failureOf(error);
+  const frames = stack
+    .split("\n")
+    .filter((line) => !/node:|node_modules|<anonymous>\)?$/.test(line));
+  return { text: `${name}: ${message}`, location: describeCallSite({ stack: frames.join("\n") }) };
 }
 
 /** Returns file, line and column of each frame. Source maps may change the paths of this folder's files too. */

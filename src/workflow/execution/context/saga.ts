@@ -114,6 +114,7 @@ export class SagaRun {
     cause: unknown,
     hooks?: UndoHooks,
   ): Promise<void> {
+    const thrown = executor.threw(cause);
     const what = `Saga ${JSON.stringify(this.#name)}`;
     const failedWith = new CancelledError({ what, reason: "a part of it has failed" });
     if (this.#earlier === null) await scope.saga?.leave(failedWith);
@@ -141,6 +142,7 @@ export class SagaRun {
     };
     const shield = { name: "undo", run, isShielded: true, timeoutMs: null, isInner: true };
     if (compensations.length > 0) await runScope(new ScopeOperations(executor, scope), shield);
+    executor.throws?.all.delete(thrown);
     if (errors.length === 0) return;
     throw notedForAgents(executor, new SagaFailedError({ sagaName: this.#name, errors, cause }));
   }

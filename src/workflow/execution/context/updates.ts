@@ -11,6 +11,7 @@ import type { Outcome, Update } from "../../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../../model/values/payload-codec.ts";
 import type { RunExecutor } from "../executor.ts";
+import type { Thrown } from "../open-throws.ts";
 import { NEVER, type Operation } from "../operation.ts";
 import { failedSagaIn } from "../run-ending.ts";
 import { countedAs, type Scope } from "../scope.ts";
@@ -107,7 +108,7 @@ function handlerOf(
         refusal = await verdict(received).promise;
         signals.validating = null;
       }
-      const outcome = await outcomeOf(executor, { name, scope }, async () => {
+      const { outcome, thrown } = await outcomeOf(executor, { name, scope }, async () => {
         const call = (): unknown =>
           callHandler(executor, inner, received, () => handle(inner, input));
         if (refusal === undefined) return fork === null ? call() : fork.callHandler(inner, call);
@@ -116,7 +117,8 @@ function handlerOf(
       });
       // The handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
-      return answer(executor, scope, { ...received, outcome: fork?.keptAnswer(key) ?? outcome });
+      const kept = fork?.keptAnswer(key);
+      return answer(executor, scope, { ...received, outcome: kept ?? outcome }, thrown);
     },
   };
 }
@@ -168,18 +170,19 @@ async function outcomeOf(
   executor: RunExecutor,
   { name, scope }: { readonly name: string; readonly scope: Scope },
   call: () => Promise<unknown>,
-): Promise<Outcome> {
+): Promise<{ readonly outcome: Outcome; readonly thrown?: Thrown }> {
   try {
     const field = `answer of update ${JSON.stringify(name)}`;
     const limitBytes = executor.settings.payloadBytesMax;
     const { payload } = encodeChecked(await call(), { field, limitBytes });
-    return { type: "value", payload };
+    return { outcome: { type: "value", payload } };
   } catch (error) {
     const isCancelled =
       executor.call.rules.waitsForCleanUp && executor.operations.root.cancelledBy !== null;
     const failedSaga = isCancelled ? failedSagaIn(error) : null;
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
-    return { type: "failure", failure: failureOf(error) };
+    const failure = failureOf(error);
+    return { outcome: { type: "failure", failure }, thrown: executor.threw(error) };
   }
 }
 
@@ -188,6 +191,7 @@ async function answer(
   executor: RunExecutor,
   scope: Scope,
   { name, number, requestId, outcome }: ReceivedSignal & { readonly outcome: Outcome },
+  thrown: Thrown | undefined,
 ): Promise<void> {
   const operation = executor.create({
     key: scope.answerKey(countedAs("update", name), number),
@@ -202,6 +206,7 @@ async function answer(
   } catch {
     // The error belongs to the update's caller.
   }
+  if (thrown !== undefined) executor.throws?.all.delete(thrown);
 }
 
 /**
