@@ -45,7 +45,7 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
 });
 
 test.each(seeds(2))(
-  "F16: nodes that start at once form one cluster, which keeps its identity and runs across full restarts (SEED=%d)",
+  "nodes that start at once form one cluster, which keeps its identity and runs across full restarts (SEED=%d)",
   async (seed) => {
     const [at, random] = await started(seed, { workflows: [counting] });
     const clusterId = at.clusterId("n1");
@@ -72,7 +72,7 @@ test.each<[string, object, string]>([
   ["TLS where nobody listens", { cluster: { tls: missing } }, "listen"],
   ["a policy that is none", { listen, cluster: { policy: "closed" } }, "cluster.policy"],
   ["an option that is none", { listen, tls: missing }, "tls"],
-])("F17: %s is an error, and the directory is unchanged", async (_what, options, field) => {
+])("%s is an error, and the directory is unchanged", async (_what, options, field) => {
   const dataDir = temporaryDirectory();
   const opening = WorkflowRuntime.open({ nodeId: "a", dataDir, logger: silentLogger, ...options });
   await expect(opening).rejects.toMatchObject({
@@ -85,7 +85,7 @@ test.each<[string, object, string]>([
 });
 
 test.each(seeds(2))(
-  "F18: a restart applies nothing twice: counters, histories and lists are what was committed (SEED=%d)",
+  "a restart applies nothing twice: counters, histories and lists are what was committed (SEED=%d)",
   async (seed) => {
     const [at, random] = await started(seed, { workflows: [counting, failing] });
     const run = await at.wait(

@@ -30,7 +30,7 @@ function isWhole(at: NodeCluster, id: string, expected: string): boolean {
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  test("scenario 45: a sleep survives a graceful shutdown of its owner, and takes no longer", async () => {
+  test("a sleep survives a graceful shutdown of its owner, and takes no longer", async () => {
     const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => {
       const from = ctx.now();
       await ctx.sleep("4s");
@@ -52,7 +52,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(at.scheduler.now() - from).toBeLessThan(4500);
   });
 
-  test("scenario 128: the owner of a hundred runs dies; all resume soon on another node, and nothing acknowledged runs again", async () => {
+  test("the owner of a hundred runs dies; all resume soon on another node, and nothing acknowledged runs again", async () => {
     const outside = new Outside();
     const stepped: { workflowId: string; atMs: number }[] = [];
     const work = defineWorkflow({ name: "work", version: 1 }, async (ctx) => {
@@ -93,7 +93,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("scenario 132: all nodes repeatedly lose power at once, and nothing acknowledged is lost", async () => {
+  test("all nodes repeatedly lose power at once, and nothing acknowledged is lost", async () => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
     const at = await openWithLeader({ seed, workflows: [walk, gather], onStep: outside.started });
@@ -153,7 +153,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("scenario 133: a node whose disk was lost under load is rebuilt, nothing acknowledged is lost, and it can lead", async () => {
+  test("a node whose disk was lost under load is rebuilt, nothing acknowledged is lost, and it can lead", async () => {
     const at = await openWithLeader({ seed, workflows: [gather], trailingEntries: 20 });
     const victim = follower(at);
     const client = NODES.find((id) => id !== victim) ?? "";
@@ -176,7 +176,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("scenario 142: a client on a follower sees no error during leader changes, and its calls keep their order", async () => {
+  test("a client on a follower sees no error during leader changes, and its calls keep their order", async () => {
     const at = await openWithLeader({ seed, workflows: [gather] });
     const random = new SeededRandom(seed);
     const client = follower(at);
@@ -204,7 +204,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     );
   });
 
-  test("scenario 146: the same seed twice gives the same journals, events and effects", async () => {
+  test("the same seed twice gives the same journals, events and effects", async () => {
     const journal = async (): Promise<unknown> => {
       const outside = new Outside();
       const walk = defineWalk(outside, pause);

@@ -157,7 +157,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     { by: "its log", trailingEntries: 100_000, snapshots: 0 },
   ];
   for (const { by, trailingEntries, snapshots } of ways) {
-    const name = `scenario 131: a follower that is cut off for five minutes under load catches up by ${by}, and can lead`;
+    const name = `a follower that is cut off for five minutes under load catches up by ${by}, and can lead`;
     test(name, async () => {
       // Slow ticks: five minutes have three thousand of them.
       const timing = { tickMs: 100 };
@@ -183,7 +183,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     });
   }
 
-  test("scenario 130: a leader is cut off from both followers; its writes fail or wait, and no history diverges", async () => {
+  test("a leader is cut off from both followers; its writes fail or wait, and no history diverges", async () => {
     const at = await open({ seed });
     const random = new SeededRandom(seed);
     await at.wait(at.node("n1").startWorkflow(gather, 1_000_000, { workflowId: "list" }));
@@ -234,7 +234,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(at.scheduler.now() - diedAt).toBeLessThan(at.network.stallMs);
   });
 
-  test("scenario 136: one node grows to three and shrinks to one under load, and no request fails", async () => {
+  test("one node grows to three and shrinks to one under load, and no request fails", async () => {
     const at = await open({ seed, nodes: ["n1"] });
     const run = await at.wait(at.node("n1").startWorkflow(gather, 400, { workflowId: "g" }));
     let sent = 0;
@@ -274,7 +274,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     );
   });
 
-  test("scenario 139: one follower's slow disk does not slow the cluster", async () => {
+  test("one follower's slow disk does not slow the cluster", async () => {
     const at = await open({ seed });
     const leader = await at.waitForLeader();
     const stepsMs = async (): Promise<number> => {
@@ -291,7 +291,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await at.converge();
   });
 
-  test("scenario 139: a slow disk on the leader causes refusals, and accepted work is bounded and durable", async () => {
+  test("a slow disk on the leader causes refusals, and accepted work is bounded and durable", async () => {
     const limits = { inFlightBytesMax: 400_000, payloadBytesMax: 65_536, entryBytesMax: 131_072 };
     const at = await open({ seed, limits });
     const leader = await at.waitForLeader();
@@ -336,7 +336,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("scenario 141: all runs end correctly when a third of the messages are lost and others are duplicated and delayed", async () => {
+  test("all runs end correctly when a third of the messages are lost and others are duplicated and delayed", async () => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
     const at = await open({ seed, workflows: [walk], onStep: outside.started });

@@ -37,7 +37,7 @@ describe.each(some([1, 2, 3], 1))("three nodes (SEED=%d)", (seed) => {
     ).toHaveLength(3);
   });
 
-  test("scenario 3: a run started on any node ends on every node, its steps run once", async () => {
+  test("a run started on any node ends on every node, its steps run once", async () => {
     const world = await open(seed);
     for (const id of NODES) {
       const run = await world.wait(

@@ -72,7 +72,7 @@ class Add {
 }
 
 slowTest(
-  "F13, F8: all members report each executed graph node, each runs on the right member, and the others continue without the leader",
+  "all members report each executed graph node, each runs on the right member, and the others continue without the leader",
   async () => {
     const first = await open("n1");
     const known = await addressOf(first);

@@ -35,7 +35,7 @@ async function marks(cluster: ProcessCluster, count: number): Promise<void> {
   });
 }
 
-test("scenario 3: a run that was started through one node is found through the others", async () => {
+test("a run that was started through one node is found through the others", async () => {
   await using cluster = await ProcessCluster.open();
   const input = { count: 3, lastsMs: 5 };
   for (const nodeId of NODE_IDS) {
@@ -55,7 +55,7 @@ test("scenario 3: a run that was started through one node is found through the o
 });
 
 test.each(["the node that ran it", "all nodes"])(
-  "scenario 25: a step whose await has returned ran once, although %s died at once",
+  "a step whose await has returned ran once, although %s died at once",
   async (who) => {
     await using cluster = await ProcessCluster.open();
     const { follower } = await followerOf(cluster);
@@ -89,7 +89,7 @@ test.each(["the node that ran it", "all nodes"])(
   },
 );
 
-test("scenario 44: a sleep continues when the leader is killed, and ends once", async () => {
+test("a sleep continues when the leader is killed, and ends once", async () => {
   await using cluster = await ProcessCluster.open();
   const { leader, follower } = await followerOf(cluster);
   const asleep = cluster.marked((nodeId, _, name) => nodeId === leader && name === "sleeps");
@@ -109,7 +109,7 @@ test("scenario 44: a sleep continues when the leader is killed, and ends once", 
   await judged(cluster);
 });
 
-test("scenario 93: waiting runs are cancelled through a follower, and their cleanup continues when the leader is killed", async () => {
+test("waiting runs are cancelled through a follower, and their cleanup continues when the leader is killed", async () => {
   await using cluster = await ProcessCluster.open();
   const { follower } = await followerOf(cluster);
   const kinds = ["step", "sleep", "signal", "condition"];
@@ -142,7 +142,7 @@ test("scenario 93: waiting runs are cancelled through a follower, and their clea
   expect(starts).toBe(2 * kinds.length + startsAgain);
 });
 
-test("scenario 128: a hundred runs resume when their leader is killed; only unacknowledged work runs again", async () => {
+test("a hundred runs resume when their leader is killed; only unacknowledged work runs again", async () => {
   await using cluster = await ProcessCluster.open();
   const { follower } = await followerOf(cluster);
   const runs = Array.from({ length: 100 }, (_, at) => `run ${at}`);
@@ -168,7 +168,7 @@ test("scenario 128: a hundred runs resume when their leader is killed; only unac
   expect(results.flat().some((value) => !value.startsWith(`${leader}.`))).toBe(true);
 });
 
-test("scenario 132: nothing acknowledged is lost when all processes are killed at once", async () => {
+test("nothing acknowledged is lost when all processes are killed at once", async () => {
   await using cluster = await ProcessCluster.open();
   const runs = Array.from({ length: 30 }, (_, at) => `run ${at}`);
   const started = marks(cluster, 100);
@@ -192,7 +192,7 @@ test("scenario 132: nothing acknowledged is lost when all processes are killed a
   expect(acknowledged).toBeGreaterThan(1000);
 });
 
-test("scenario 142: calls to followers see no error while leaders are killed", async () => {
+test("calls to followers see no error while leaders are killed", async () => {
   await using cluster = await ProcessCluster.open();
   let calls = 0;
   for (let round = 0; round < 3; round += 1) {

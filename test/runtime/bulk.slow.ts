@@ -1,5 +1,5 @@
 /**
- * Goal: scenario 165: thousands of runs are cancelled by a filter, with progress reports, and memory does not grow with their number.
+ * Goal: thousands of runs are cancelled by a filter, with progress reports, and memory does not grow with their number.
  * Method: a node on a real disk and clock; the heap is measured during the call.
  */
 import { setFlagsFromString } from "node:v8";

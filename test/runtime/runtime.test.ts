@@ -55,7 +55,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("scenario 6: terminateExisting ends the old run and starts a new one", async () => {
+  test("terminateExisting ends the old run and starts a new one", async () => {
     const { world, runtime } = await open();
     const old = await within(world, runtime.startWorkflow(sleeper, 1e6, { workflowId: "t" }));
     const waiting = codeOf(world, old.waitForCompletion());
@@ -70,7 +70,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("scenario 7: after the run has ended, the policy decides whether its id is reused", async () => {
+  test("after the run has ended, the policy decides whether its id is reused", async () => {
     const { world, runtime } = await open();
     const start = (
       workflow: AnyWorkflow,
@@ -152,7 +152,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("by name: the highest version, or the requested one; an unknown name is refused (scenario 11)", async () => {
+  test("by name: the highest version, or the requested one; an unknown name is refused", async () => {
     const { world, runtime } = await open();
     expect(await within(world, runtime.runWorkflow("echo", 5))).toEqual(["second", 5]);
     expect(await within(world, runtime.runWorkflow("echo", 5, { version: 1 }))).toBe(5);
@@ -200,7 +200,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  slowTest("scenario 15: five thousand starts at once all complete", async () => {
+  slowTest("five thousand starts at once all complete", async () => {
     const { world, runtime } = await open();
     const runs = Array.from({ length: 5000 }, (_, at) => runtime.runWorkflow(echo, at));
     const results = await within(world, Promise.all(runs));
@@ -210,7 +210,7 @@ describe("starting", () => {
 });
 
 describe("waiting", () => {
-  test("scenario 13: unknown ids, failures and timeouts have typed errors", async () => {
+  test("unknown ids, failures and timeouts have typed errors", async () => {
     const { world, runtime } = await open();
     expect(await codeOf(world, runtime.getRun("nobody").waitForCompletion())).toBe(
       "ERR_WORKFLOW_NOT_FOUND",
@@ -252,7 +252,7 @@ describe("waiting", () => {
 });
 
 describe("registering", () => {
-  test("scenario 16: the same name and version twice is refused", async () => {
+  test("the same name and version twice is refused", async () => {
     const { world, runtime } = await open();
     expect(() => runtime.registerWorkflow(echo)).toThrow(
       expect.objectContaining({ code: "ERR_WORKFLOW_ALREADY_REGISTERED" }),
@@ -394,7 +394,7 @@ describe("closing", () => {
     await within(world, closing);
   });
 
-  test("scenario 172: after the drain time steps are aborted, not failed, and run again at the next start", async () => {
+  test("after the drain time steps are aborted, not failed, and run again at the next start", async () => {
     const world = makeWorld();
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "abort", version: 1 }, async (ctx) =>

@@ -21,7 +21,7 @@ const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, ms: 
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
-  test("scenario 45: a sleep survives a clean shutdown, and takes no longer", async () => {
+  test("a sleep survives a clean shutdown, and takes no longer", async () => {
     const world = makeWorld();
     const options = { workflows: [sleeper], runtime: { replay } };
     const first = await openNode(world, options);
@@ -38,7 +38,7 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
     await within(world, second.close());
   });
 
-  test("scenario 47: the system's timers handle sleeps of any length without a warning", async () => {
+  test("the system's timers handle sleeps of any length without a warning", async () => {
     const warnings: string[] = [];
     const listener = ({ name }: Error): void => {
       warnings.push(name);

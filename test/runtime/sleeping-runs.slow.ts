@@ -1,5 +1,5 @@
 /**
- * Goal: scenario 48: a sleeping run takes almost no memory, and many runs that are due at once all wake up. Method: a node on a real disk
+ * Goal: a sleeping run takes almost no memory, and many runs that are due at once all wake up. Method: a node on a real disk
  * and clock; the heap is measured.
  */
 import { beforeEach, describe, expect, test } from "vitest";
@@ -32,7 +32,7 @@ function pause(): Promise<void> {
 }
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
-  test(`scenario 48: ${SLEEPERS} sleeping runs take no more than ${HEAP_PER_RUN_MAX} bytes of heap each; a thousand that are due in one second wake up`, async () => {
+  test(`${SLEEPERS} sleeping runs take no more than ${HEAP_PER_RUN_MAX} bytes of heap each; a thousand that are due in one second wake up`, async () => {
     const options = { replay, idleEviction: 100, maxResidentRuns: 100 };
     const { core, client, saved } = await openCore({ dataDir, workflows: [sleeper], options });
     const start = (): Promise<unknown> => {

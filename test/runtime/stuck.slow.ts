@@ -72,7 +72,7 @@ test("with logFormat text, the thread reports an endless loop in a readable line
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
-  test("scenario 125: an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
+  test("an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
     const boot = start({ turnTimeout: 300, replay }, SPINS);
     const reported: unknown = JSON.parse(await boot.line("has not returned", "stderr"));
     expect(reported).toMatchObject({

@@ -31,7 +31,7 @@ const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
 describeModes(withPostgres(MODES), (mode, test) => {
   for (const [form, changed] of Object.entries(FORMS))
-    test(`scenario 118: runs in progress take the old branch in every iteration, others the new one, and the marker can be removed (${form})`, async () => {
+    test(`runs in progress take the old branch in every iteration, others the new one, and the marker can be removed (${form})`, async () => {
       await using runtime = await openIn(mode, [looping(old)]);
       const first = await runtime.startWorkflow(looping(old), undefined, { workflowId: "first" });
       await runtime.sleep("90m");

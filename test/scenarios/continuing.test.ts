@@ -49,7 +49,7 @@ const journal = defineWorkflow(
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
 
 describeModes(MODES, (mode, test) => {
-  test("scenario 106: a run continues as new under its id, with memo and attributes, and its handle follows", async () => {
+  test("a run continues as new under its id, with memo and attributes, and its handle follows", async () => {
     await using runtime = await openIn(mode, [counter]);
     const run = await runtime.startWorkflow(counter, 0, {
       workflowId: "c-1",
@@ -77,7 +77,7 @@ describeModes(MODES, (mode, test) => {
     expect(alone.code).toBe("ERR_WORKFLOW_CONTINUED");
   });
 
-  test("scenario 107: a long loop across several runs ends with the right count", async () => {
+  test("a long loop across several runs ends with the right count", async () => {
     const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
     const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
       const count = await ctx.replicatedVar("count", from);
@@ -138,7 +138,7 @@ describeModes(MODES, (mode, test) => {
     expect((await errorOf(first.signal("x"))).code).toBe("ERR_RUN_ENDED");
   });
 
-  test("scenario 109: the next run starts after the handlers have finished", async () => {
+  test("the next run starts after the handlers have finished", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, before: string[]) => {
       const seen = [...before];
       ctx.onSignal<string>("work", async (scoped, name) => {
@@ -161,7 +161,7 @@ describeModes(MODES, (mode, test) => {
     expect((await run.describe()).runNumber).toBe(2);
   });
 
-  test("scenario 110: continue-as-new is suggested to a run, which follows the suggestion before its history is full", async () => {
+  test("continue-as-new is suggested to a run, which follows the suggestion before its history is full", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, from: number) => {
       let count = from;
       while (!ctx.history.continueAsNewSuggested) {

@@ -7,7 +7,7 @@ import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { CLUSTER_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
 
 describeModes(CLUSTER_MODES, (mode, test) => {
-  test("scenario 114: now, random and uuid are the same on replay, and differ in another run", async () => {
+  test("now, random and uuid are the same on replay, and differ in another run", async () => {
     const seen = new Map<string, Set<string>>();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const drawn = [ctx.now(), ctx.random(), ctx.uuid()];
@@ -33,7 +33,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect([...a]).not.toEqual([...b]);
   });
 
-  test("scenario 120: a non-durable await visibly blocks the run, and does not fail it", async () => {
+  test("a non-durable await visibly blocks the run, and does not fail it", async () => {
     // Like a raw fetch or timer, of which each replay makes its own, but the test decides when it settles.
     const fetches: (() => void)[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
@@ -55,7 +55,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:first#0"]);
   });
 
-  test("scenario 120: with nonDurableAwait warn the run continues when the non-durable promise settles", async () => {
+  test("with nonDurableAwait warn the run continues when the non-durable promise settles", async () => {
     const { promise: foreign, resolve: comes } = deferred();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => 1);
@@ -70,7 +70,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(await run.waitForCompletion()).toBe(2);
   });
 
-  test("scenario 171: a log line is written once, regardless of replays", async () => {
+  test("a log line is written once, regardless of replays", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx.logger.info({}, "began");
       await ctx.step("one", () => 1);
@@ -92,7 +92,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(written).toEqual(expected);
   });
 
-  test("scenario 115: a branch on raw Math.random() is detected when the run is replayed after every event", async () => {
+  test("a branch on raw Math.random() is detected when the run is replayed after every event", async () => {
     let isHeads = false;
     const workflow = defineWorkflow({ name: "coin", version: 1 }, async (ctx) => {
       isHeads = !isHeads;
@@ -109,7 +109,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
   });
 
-  test("scenario 121: a step that mutates the function's variables is detected as a result mismatch", async () => {
+  test("a step that mutates the function's variables is detected as a result mismatch", async () => {
     const workflow = defineWorkflow({ name: "closure", version: 1 }, async (ctx) => {
       let written = 0;
       await ctx.step("writes", () => void (written += 1), { runOn: "leader" });
@@ -131,7 +131,7 @@ describeModes(CLUSTER_MODES, (mode, test) => {
     expect(found).toEqual(mode.name === "M5" ? ["var:written#0", ...ends] : []);
   });
 
-  test("scenario 123: state that two runs share outside the function is detected by replay", async () => {
+  test("state that two runs share outside the function is detected by replay", async () => {
     const shared: string[] = [];
     const workflow = defineWorkflow({ name: "shared", version: 1 }, async (ctx, name: string) => {
       shared.push(name);

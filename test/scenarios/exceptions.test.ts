@@ -10,18 +10,16 @@ const texts = readdirSync(folder)
 
 test("three scenarios are excluded from nine modes, each with a reason, and none twice", () => {
   expect(EXCEPTIONS.map(({ title, modes }) => `${title}: ${modes.join()}`)).toEqual([
-    "scenario 115: M1,M2,M4,M5",
-    "scenario 121: M4",
-    "scenario 123: M2,M3,M4,M5",
+    "a branch on raw Math.random() is detected: M1,M2,M4,M5",
+    "a step that mutates the function's variables: M4",
+    "state that two runs share: M2,M3,M4,M5",
   ]);
   for (const { reason } of EXCEPTIONS) expect(reason.split(" ").length).toBeGreaterThan(10);
 });
 
 test("every excluded scenario exists", () => {
   for (const { title } of EXCEPTIONS) {
-    const found = texts.filter(
-      (text) => text.includes(`"${title}:`) || text.includes(`\`${title}:`),
-    );
+    const found = texts.filter((text) => text.includes(`"${title}`) || text.includes(`\`${title}`));
     expect(found, title).toHaveLength(1);
   }
 });

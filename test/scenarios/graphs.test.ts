@@ -18,8 +18,8 @@ async function committed(run: Pick<WorkflowRun, "history">): Promise<string[]> {
   return names;
 }
 
-describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
-  test("scenario 174, F15: a chain of nodes passes the state along, and its history is retained", async () => {
+describeModes(withQuickCluster(MODES, "a chain of nodes passes the state"), (mode, test) => {
+  test("a chain of nodes passes the state along, and its history is retained", async () => {
     const line = defineGraph<{ text: string }, { a: void; b: void; c: void }>({
       name: "line",
       version: 1,
@@ -45,7 +45,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(times).toEqual(times.toSorted((one, other) => one - other));
   });
 
-  test("scenario 176: a branch and a loop end by their counter, an endless loop by its limit", async () => {
+  test("a branch and a loop end by their counter, an endless loop by its limit", async () => {
     const loop = defineGraph<{ n: number; isOdd?: boolean }, { tick: void; odd: void; even: void }>(
       {
         name: "loop",
@@ -73,7 +73,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(matchesError(await errorOf(endless), GraphLimitError)).toBe(true);
   });
 
-  test("scenario 177, F3: delays survive a crash, higher priorities go first, a key runs once", async () => {
+  test("delays survive a crash, higher priorities go first, a key runs once", async () => {
     const mail = defineGraph<{ sent: readonly number[] }, { list: void; send: number }>({
       name: "mail",
       version: 1,
@@ -103,7 +103,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(runtime.now() - from).toBeLessThan(3_600_000 + 5000);
   });
 
-  test("scenario 178, F6: a permanently failed node follows its error edge, or fails the graph, which is compensated", async () => {
+  test("a permanently failed node follows its error edge, or fails the graph, which is compensated", async () => {
     const trip = (hasEdge: boolean) =>
       defineGraph<{ called?: string }, { hotel: void; flight: void; pay: void; call: void }>({
         name: hasEdge ? "edge" : "undo",
@@ -141,7 +141,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect((await run.describe()).status).toBe("failed");
   });
 
-  test("scenario 179, F7: an unknown node is refused where it is referenced, and nothing is committed", async () => {
+  test("an unknown node is refused where it is referenced, and nothing is committed", async () => {
     const odd = defineGraph<{ n: number }, { a: void }>({
       name: "odd",
       version: 1,
@@ -158,7 +158,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(await committed(run)).toEqual([]);
   });
 
-  test("scenario 181, F11: parallel nodes keep each other's changes, and reducers merge their writes", async () => {
+  test("parallel nodes keep each other's changes, and reducers merge their writes", async () => {
     interface State {
       readonly left?: number;
       readonly inner: { readonly right?: number; readonly third?: number };
@@ -193,7 +193,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     });
   });
 
-  test("scenario 183: an ended graph restarts in the middle, with an edited state", async () => {
+  test("an ended graph restarts in the middle, with an edited state", async () => {
     const letter = defineGraph<{ to: string; text?: string }, { write: void; post: void }>({
       name: "letter",
       version: 1,
@@ -217,7 +217,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(await committed(again)).toEqual(["post"]);
   });
 
-  test("F1, F2, F12: no branch of a fan-out is lost, none runs twice, and the join sees all", async () => {
+  test("no branch of a fan-out is lost, none runs twice, and the join sees all", async () => {
     const fan = defineGraph<
       { seen: readonly number[]; total?: number },
       { split: void; part: number; add: void }
@@ -287,7 +287,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect(await committed(run)).toEqual(["first"]);
   });
 
-  test("F6, F14: dead letters are retried and discarded once per call, however quickly the calls arrive", async () => {
+  test("dead letters are retried and discarded once per call, however quickly the calls arrive", async () => {
     let isBroken = true;
     const mail = defineGraph<{ sent: readonly string[] }, { send: string }>({
       name: "letters",
@@ -320,7 +320,7 @@ describeModes(withQuickCluster(MODES, "scenario 174"), (mode, test) => {
     expect((await run.waitForCompletion()).sent.toSorted()).toEqual(["a", "b", "d"]);
   });
 
-  test("F9, F10: the concurrency limit of a node type holds under any leader", async () => {
+  test("the concurrency limit of a node type holds under any leader", async () => {
     let running = 0;
     const most: number[] = [];
     const busy = defineGraph<object, { split: void; work: number }>({

@@ -8,7 +8,7 @@ import { describeModes, eventsOf, MODES, openIn, withPostgres } from "./modes.ts
 const HOUR = 3_600_000;
 
 describeModes(withPostgres(MODES), (mode, test) => {
-  test("scenario 43: no sleep ends early, in many runs of twenty at a time", async () => {
+  test("no sleep ends early, in many runs of twenty at a time", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, seed: number) => {
       const from = ctx.now();
       const sleeps = Array.from({ length: 20 }, async (_, at) => {
@@ -25,7 +25,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     for (const early of await Promise.all(runs)) expect(early).toBeGreaterThanOrEqual(0);
   });
 
-  test("scenario 44: a sleep survives a crash, and is not extended by it", async () => {
+  test("a sleep survives a crash, and is not extended by it", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.sleep("4s");
       return "awake";
@@ -40,7 +40,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(runtime.now() - from).toBeLessThan(5000);
   });
 
-  test("scenario 47: sleeps past 2^31 ms, until a date that has passed, and until next year", async () => {
+  test("sleeps past 2^31 ms, until a date that has passed, and until next year", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const from = ctx.now();
       await ctx.sleepUntil(new Date(from - HOUR));
@@ -59,7 +59,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(late).toBeLessThan(2000);
   });
 
-  test("scenario 49: the timer of a satisfied wait is removed and never fires", async () => {
+  test("the timer of a satisfied wait is removed and never fires", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const first = await ctx.waitForSignal("go", { timeout: "1h" });
       await ctx.waitForSignal("end");
@@ -82,7 +82,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await eventsOf(run)).toEqual(["RunStart", "Signal go", "Signal end", "RunComplete"]);
   });
 
-  test("scenario 49: a sleep that is cancelled is removed and never fires; the history shows the cancellation", async () => {
+  test("a sleep that is cancelled is removed and never fires; the history shows the cancellation", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const asleep = await ctx.sleep("1h").catch((error: Error) => error.name);
       await ctx.scope("after", (scoped) => scoped.sleep("1d"), { shield: true });
@@ -104,7 +104,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     ]);
   });
 
-  test("scenario 52: a signal that arrives before the wait, or before the function starts, is not lost", async () => {
+  test("a signal that arrives before the wait, or before the function starts, is not lost", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const before = await ctx.waitForSignal("early");
       await ctx.sleep("1h");
@@ -117,7 +117,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual([1, 2]);
   });
 
-  test("scenario 54 and 55: signals of one name arrive in the order they were sent; names do not block each other", async () => {
+  test("signals of one name arrive in the order they were sent; names do not block each other", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.waitForSignal("start");
       const got: unknown[] = [];
@@ -135,7 +135,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(received).toEqual(Array.from({ length: 100 }, (_, at) => at));
   });
 
-  test("scenario 56: a signal to an ended or unknown run is refused and changes nothing", async () => {
+  test("a signal to an ended or unknown run is refused and changes nothing", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async () => 1);
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "w" });
@@ -153,7 +153,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await eventsOf(run)).toEqual(before);
   });
 
-  test("scenario 58: signals with the same signalId are delivered once, also across a restart", async () => {
+  test("signals with the same signalId are delivered once, also across a restart", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => [
       await ctx.waitForSignal("x"),
       await ctx.waitForSignal("x"),
@@ -168,7 +168,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual([1, 2]);
   });
 
-  test("scenario 59: a handler may run steps, and the run does not end before it has ended", async () => {
+  test("a handler may run steps, and the run does not end before it has ended", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const stored: number[] = [];
       ctx.onSignal<number>("store", async (scoped, item) => {
@@ -190,7 +190,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(runtime.executions("store")).toBe(2);
   });
 
-  test("scenario 59: a function that returns before its handlers have ended does not end its run", async () => {
+  test("a function that returns before its handlers have ended does not end its run", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx.onSignal<number>("store", async (scoped, item) => {
         await scoped.sleep("1h");
@@ -210,7 +210,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(runtime.executions("store")).toBe(1);
   });
 
-  test("scenario 60: a handler that throws fails the run, and not the process", async () => {
+  test("a handler that throws fails the run, and not the process", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx.onSignal("bad", () => {
         throw new RangeError("in the handler");
@@ -224,7 +224,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(matchesError(error, RangeError)).toBe(true);
   });
 
-  test("scenario 63: signals are collected until the end marker arrives: none, one, two", async () => {
+  test("signals are collected until the end marker arrives: none, one, two", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const items: unknown[] = [];
       for (;;) {
@@ -242,7 +242,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
   });
 
   for (const what of ["step", "sleep", "signal", "condition", "promise"] as const)
-    test(`scenario 93: a run that waits for a ${what} is cancelled; what it does in finally is durable`, async () => {
+    test(`a run that waits for a ${what} is cancelled; what it does in finally is durable`, async () => {
       const wait = (ctx: WorkflowContext & { waitForSignal(name: string): Promise<unknown> }) =>
         ({
           step: () => ctx.step("hanging", () => new Promise<never>(() => {})),
@@ -274,7 +274,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
       expect((await run.describe()).status).toBe("cancelled");
     });
 
-  test("scenario 94: cancel before the function starts, twice, and after the end", async () => {
+  test("cancel before the function starts, twice, and after the end", async () => {
     let isCalled = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async () => {
       isCalled = true;
@@ -292,7 +292,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect((await errorOf(runtime.getRun("nobody").cancel())).code).toBe("ERR_WORKFLOW_NOT_FOUND");
   });
 
-  test("scenario 95: a shielded scope completes although the run is cancelled", async () => {
+  test("a shielded scope completes although the run is cancelled", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.scope(
         "must",
@@ -316,7 +316,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     { outer: true, inner: false, ends: ["outer done", "inner done"] },
     { outer: true, inner: true, ends: ["outer done", "inner done"] },
   ])
-    test(`scenario 97: nested scopes, outer shielded: ${outer}, inner shielded: ${inner}`, async () => {
+    test(`nested scopes, outer shielded: ${outer}, inner shielded: ${inner}`, async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const reported: string[] = [];
         const report = (name: string, work: Promise<unknown>): Promise<unknown> =>
@@ -345,7 +345,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
       expect(await run.waitForCompletion()).toEqual(ends);
     });
 
-  test("scenario 97: an inner scope that is cancelled leaves the outer one running", async () => {
+  test("an inner scope that is cancelled leaves the outer one running", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.scope("outer", (outer) =>
         Promise.all([
@@ -360,7 +360,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await runtime.runWorkflow(workflow)).toEqual(["outer done", "ScopeTimeoutError"]);
   });
 
-  test("scenario 100: after terminate no code of the run is called, not even finally", async () => {
+  test("after terminate no code of the run is called, not even finally", async () => {
     const called: string[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       try {

@@ -49,10 +49,10 @@ async function atRest(runtime: ScenarioRuntime): Promise<void> {
   throw new Error("runs are left");
 }
 
-describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
+describeModes(withQuickCluster(MODES, "a parent sees its child's outcome"), (mode, test) => {
   const open = (...workflows: AnyWorkflow[]): Promise<ScenarioRuntime> => openIn(mode, workflows);
 
-  test("scenario 68: a run signals another one, a child its parent, and a step its own run", async () => {
+  test("a run signals another one, a child its parent, and a step its own run", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, name: string) => {
       await ctx.getRun(ctx.parent?.workflowId ?? "").signal("news", `child ${name}`);
     });
@@ -80,7 +80,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect((await run.waitForCompletion()).toSorted()).toEqual(["child a", "other", "step"]);
   });
 
-  test("scenario 83: a step queries and changes its own run, and the function sees the change after the await", async () => {
+  test("a step queries and changes its own run, and the function sees the change after the await", async () => {
     const count = defineWorkflow(
       {
         name: "count",
@@ -109,7 +109,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(await runtime.runWorkflow(count)).toEqual([5, 5, 5]);
   });
 
-  test("scenario 84: a parent sees its child's outcome, and can handle a failure", async () => {
+  test("a parent sees its child's outcome, and can handle a failure", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const reported: (string | number | undefined)[] = [await ctx.runChild(page, "words")];
       const failed = await errorOf(ctx.runChild(page, "damaged"));
@@ -138,7 +138,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     ]);
   });
 
-  test("scenario 85: a child whose id is in use is not started, also when the parent is replayed", async () => {
+  test("a child whose id is in use is not started, also when the parent is replayed", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const first = await errorOf(ctx.startChild(patient, undefined, { workflowId: "p" }));
       await ctx.waitForSignal("go");
@@ -160,7 +160,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     await atRest(runtime);
   });
 
-  test("scenario 87: parallel children are started once, despite crashes in between", async () => {
+  test("parallel children are started once, despite crashes in between", async () => {
     const part = defineWorkflow({ name: "part", version: 1 }, async (ctx, at: number) => {
       await ctx.sleep(`${at}s`);
       return ctx.step("work", () => at);
@@ -180,7 +180,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(events.filter((event) => event.startsWith("ChildEnded "))).toHaveLength(40);
   });
 
-  test("scenario 88: when a parent ends, its children are terminated, cancelled or abandoned", async () => {
+  test("when a parent ends, its children are terminated, cancelled or abandoned", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       for (const policy of ["terminate", "cancel", "abandon"] as const) {
         await ctx.startChild(patient, undefined, {
@@ -201,7 +201,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(await statusOf(runtime, "abandon")).toBe("completed");
   });
 
-  test("scenario 89: a cancellation waits for a child, only requests its cancellation, or abandons it", async () => {
+  test("a cancellation waits for a child, only requests its cancellation, or abandons it", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const from = ctx.now();
       const ended = (["wait", "try", "abandon"] as const).map(async (cancellation) => {
@@ -232,7 +232,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(await statusOf(runtime, "abandon")).toBe("completed");
   });
 
-  test("scenario 90: parent and child resume whichever node dies, whether they are sleeping or active", async () => {
+  test("parent and child resume whichever node dies, whether they are sleeping or active", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const rested = await ctx.runChild(patient, undefined, { workflowId: "child" });
       return ctx.step("note", () => `it has ${rested}`);
@@ -246,7 +246,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(await run.waitForCompletion()).toBe("it has rested");
   });
 
-  test("scenario 92: messages from one run to another arrive in call order", async () => {
+  test("messages from one run to another arrive in call order", async () => {
     const target = defineWorkflow({ name: "target", version: 1 }, async (ctx) => {
       const seen: number[] = [];
       while (seen.at(-1) !== 11) seen.push(await ctx.waitForSignal<number>("next"));
@@ -267,7 +267,7 @@ describeModes(withQuickCluster(MODES, "scenario 84"), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual(Array.from({ length: 12 }, (_, at) => at));
   });
 
-  test("scenario 101: ending the root of a tree ends every level, and frees the workflow ids", async () => {
+  test("ending the root of a tree ends every level, and frees the workflow ids", async () => {
     const middle = defineWorkflow({ name: "middle", version: 1 }, async (ctx) =>
       ctx.runChild(patient, undefined, { workflowId: "machine 7" }),
     );

@@ -50,7 +50,7 @@ async function idOf(
 }
 
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
-  test("scenario 64: any caller with the id can resolve a promise; the first settlement wins", async () => {
+  test("any caller with the id can resolve a promise; the first settlement wins", async () => {
     await using runtime = await openIn(mode, [waiting]);
     const run = await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });
     const id = await idOf(runtime, "a");
@@ -82,7 +82,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     ]);
   });
 
-  test("scenario 64: a rejected promise throws the error that it was rejected with", async () => {
+  test("a rejected promise throws the error that it was rejected with", async () => {
     const workflow = telling(async (ctx, ids) => {
       const approval = ctx.promise("approval");
       ids["approval"] = approval.id;
@@ -105,7 +105,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual([true, 100]);
   });
 
-  test("scenario 64: a promise that times out returns undefined and can no longer be settled", async () => {
+  test("a promise that times out returns undefined and can no longer be settled", async () => {
     await using runtime = await openIn(mode, [bounded]);
     const start = (workflowId: string) => runtime.startWorkflow(bounded, undefined, { workflowId });
     const [early, late] = [await start("early"), await start("late")];
@@ -123,7 +123,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await eventsOf(early)).not.toContain("TimerFired promise:approval#0");
   });
 
-  test("scenario 64: an id does not exist before its promise is created, and a malformed id is refused", async () => {
+  test("an id does not exist before its promise is created, and a malformed id is refused", async () => {
     await using runtime = await openIn(mode, [waiting]);
     await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });
     await runtime.startWorkflow(waiting, undefined, { workflowId: "b" });
@@ -151,7 +151,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     await runtime.resolvePromise(await idOf(runtime, "b"), "Bob");
   });
 
-  test("scenario 65: all waiters of a promise receive its value", async () => {
+  test("all waiters of a promise receive its value", async () => {
     const workflow = telling(async (ctx, ids) => {
       const placements = ctx.promise<number>("seats");
       ids["approval"] = placements.id;
@@ -170,7 +170,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual([7, 14, 21, 7]);
   });
 
-  test("scenario 66: a workflow id works as a custom token: a conflict while its run is active, free afterwards", async () => {
+  test("a workflow id works as a custom token: a conflict while its run is active, free afterwards", async () => {
     await using runtime = await openIn(mode, [waiting]);
     const start = () =>
       runtime.startWorkflow(waiting, undefined, {
@@ -191,7 +191,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await again.waitForCompletion()).toBe("approved by Bob");
   });
 
-  test("scenario 69: in a race for the first success of promises and failing steps, a rejection does not win", async () => {
+  test("in a race for the first success of promises and failing steps, a rejection does not win", async () => {
     const workflow = telling(async (ctx, ids) => {
       const promises = ["p0", "p1", "p2"].map((name) => {
         const { id, value } = ctx.promise(name);

@@ -23,7 +23,7 @@ const counter = defineWorkflow(
 );
 
 describeModes(withPostgres(MODES), (mode, test) => {
-  test("scenario 70: a query sees everything acknowledged before it, and writes nothing", async () => {
+  test("a query sees everything acknowledged before it, and writes nothing", async () => {
     await using runtime = await openIn(mode, [counter]);
     const run = await runtime.startWorkflow(counter);
     expect(await run.query("total")).toBe(0);
@@ -41,7 +41,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await eventsOf(run)).toEqual(before);
   });
 
-  test("scenario 71: a run that was evicted, or recovered after a crash, gives the same answers", async () => {
+  test("a run that was evicted, or recovered after a crash, gives the same answers", async () => {
     await using runtime = await openIn(mode, [counter], { idleEviction: "1s" });
     const run = await runtime.startWorkflow(counter);
     await run.signal("add", 7);
@@ -53,7 +53,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await run.query("total")).toBe(8);
   });
 
-  test("scenario 71: an ended run answers from its final state", async () => {
+  test("an ended run answers from its final state", async () => {
     await using runtime = await openIn(mode, [counter]);
     const completed = await runtime.startWorkflow(counter);
     await completed.signal("add", 100);
@@ -71,7 +71,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     );
   });
 
-  test("scenario 72: an unknown query, an invalid argument and a throwing handler return errors to the caller", async () => {
+  test("an unknown query, an invalid argument and a throwing handler return errors to the caller", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx.onQuery("broken", () => {
         throw new RangeError("no luck");
@@ -108,7 +108,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toBe("fine");
   });
 
-  test("scenario 73: a query handler cannot use the context, nor answer asynchronously", async () => {
+  test("a query handler cannot use the context, nor answer asynchronously", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const stage = await ctx.replicatedVar("stage", "first");
       ctx.onQuery("step", () => ctx.step("x", () => 1));
@@ -141,7 +141,7 @@ describeModes(withPostgres(MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toBe("first");
   });
 
-  test("scenario 74: a query wakes no condition", async () => {
+  test("a query wakes no condition", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       let requested = 0;
       ctx.onQuery("ask", () => {

@@ -70,7 +70,7 @@ const task = defineWorkflow({ name: "task", version: 1, queue: three }, async (c
 );
 
 describeModes(MODES, (mode, test) => {
-  test("scenario 147: with a concurrency of 3 at most 3 runs are started, also across a restart", async () => {
+  test("with a concurrency of 3 at most 3 runs are started, also across a restart", async () => {
     await using runtime = await openIn(mode, [task]);
     const runs = await startMany(runtime, task, { count: MANY });
     await runtime.sleep("1500ms");
@@ -82,7 +82,7 @@ describeModes(MODES, (mode, test) => {
     expect([waiting, running]).toEqual([0, 0]);
   });
 
-  test("scenario 148: the backlog of one tenant does not delay another whose key has capacity", async () => {
+  test("the backlog of one tenant does not delay another whose key has capacity", async () => {
     const queue = defineQueue({ name: "q", concurrency: 4, perKey: { concurrency: 2 } });
     const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) =>
       workASecond(ctx),
@@ -97,7 +97,7 @@ describeModes(MODES, (mode, test) => {
     expect(mostAtOnce(await spansOf(backlog))).toBe(2);
   });
 
-  test("scenario 149: a rate limit of 10 per second holds in every second, overall and per key", async () => {
+  test("a rate limit of 10 per second holds in every second, overall and per key", async () => {
     const queue = defineQueue({
       name: "q",
       rate: { limit: 10, per: "1s" },
@@ -127,7 +127,7 @@ describeModes(MODES, (mode, test) => {
     expect(lastMs).toBeGreaterThanOrEqual(((2 * MANY) / 10 - 1) * 1000);
   });
 
-  test("scenario 150: runs start by priority, then round-robin by key, then by arrival; the oldest waits for at most ten others", async () => {
+  test("runs start by priority, then round-robin by key, then by arrival; the oldest waits for at most ten others", async () => {
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => {
       await ctx.sleep(5);
@@ -153,7 +153,7 @@ describeModes(MODES, (mode, test) => {
     expect(order.indexOf("low--1")).toBeLessThan(10);
   });
 
-  test("scenario 151: a workflow id has one run at a time: a second start returns it, is refused, or replaces it", async () => {
+  test("a workflow id has one run at a time: a second start returns it, is refused, or replaces it", async () => {
     const workflow = defineWorkflow(
       { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
       async (_ctx, input: string) => input,
@@ -174,7 +174,7 @@ describeModes(MODES, (mode, test) => {
     expect(await last.waitForCompletion()).toBe("last");
   });
 
-  test("scenario 152: ten starts in 300 ms are debounced into one run with the last input; maxWait ends the wait", async () => {
+  test("ten starts in 300 ms are debounced into one run with the last input; maxWait ends the wait", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (_ctx, n: number) => n);
     const queued = defineWorkflow(
       { name: "queued", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
@@ -234,7 +234,7 @@ describeModes(MODES, (mode, test) => {
     }
   });
 
-  test("scenario 153: a queued run and a started run survive node crashes, and run once", async () => {
+  test("a queued run and a started run survive node crashes, and run once", async () => {
     const one = defineQueue({ name: "one", concurrency: 1 });
     const workflow = defineWorkflow({ name: "w", version: 1, queue: one }, async (ctx) =>
       workASecond(ctx),
@@ -250,7 +250,7 @@ describeModes(MODES, (mode, test) => {
     expect(runtime.executions("work")).toBe(3);
   });
 
-  test("scenario 154: a queue is paused, resumed and given new limits, also across a restart", async () => {
+  test("a queue is paused, resumed and given new limits, also across a restart", async () => {
     await using runtime = await openIn(mode, [task]);
     const queue = runtime.getQueue("three");
     await queue.pause();

@@ -28,8 +28,8 @@ async function stepsOf(run: Parameters<typeof eventsOf>[0]): Promise<string[]> {
   return events.flatMap((event) => /^Checkpoint (?<key>.*)$/.exec(event)?.groups?.["key"] ?? []);
 }
 
-describeModes(withQuickCluster(CLUSTER_MODES, "scenario 105"), (mode, test) => {
-  test("scenario 69: in a race for the first success of waits and failing steps, a success wins and a failure does not", async () => {
+describeModes(withQuickCluster(CLUSTER_MODES, "a cancel in the middle of a saga"), (mode, test) => {
+  test("in a race for the first success of waits and failing steps, a success wins and a failure does not", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const settled = async (name: string): Promise<string> => {
         const { error, value = "" } = await ctx.waitForSignal<Settlement>(name);
@@ -77,7 +77,7 @@ describeModes(withQuickCluster(CLUSTER_MODES, "scenario 105"), (mode, test) => {
 
   for (const failing of [0, 1, 2, 3]) {
     const what = failing === 0 ? "after all steps" : `at step ${failing}`;
-    test(`scenario 102: a saga that fails ${what} compensates the completed steps, newest first`, async () => {
+    test(`a saga that fails ${what} compensates the completed steps, newest first`, async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
         ctx.saga("order", async (saga) => {
           for (const [at, name] of NAMES.entries()) {
@@ -108,7 +108,7 @@ describeModes(withQuickCluster(CLUSTER_MODES, "scenario 105"), (mode, test) => {
     });
   }
 
-  test("scenario 103: a compensation that fails twice is retried; one that always fails is reported with the error, and the others run", async () => {
+  test("a compensation that fails twice is retried; one that always fails is reported with the error, and the others run", async () => {
     const workflow: AnyWorkflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.saga("order", async (saga) => {
         const add = (name: string, lastFailure: number): Promise<string> =>
@@ -136,7 +136,7 @@ describeModes(withQuickCluster(CLUSTER_MODES, "scenario 105"), (mode, test) => {
     expect(undone).toEqual(inOrder);
   });
 
-  test("scenario 105: a cancel in the middle of a saga runs its compensations, and cannot interrupt them", async () => {
+  test("a cancel in the middle of a saga runs its compensations, and cannot interrupt them", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.saga("order", async (saga: Saga & typeof ctx) => {
         await saga.step("reserve", () => 1, { compensate: () => {} });

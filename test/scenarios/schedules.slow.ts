@@ -137,7 +137,7 @@ describeModes(MODES, (mode, test) => {
     ],
   ];
   for (const [overlap, check] of policies) {
-    test(`scenario 156: ${overlap}, with runs of 3 s each second`, async () => {
+    test(`${overlap}, with runs of 3 s each second`, async () => {
       await using runtime = await openIn(mode, [report]);
       const input = 3 * SECOND;
       const second = await runtime.schedule(report, {
@@ -154,7 +154,7 @@ describeModes(MODES, (mode, test) => {
     });
   }
 
-  test("scenario 157: a schedule is paused, triggered, resumed, changed and deleted", async () => {
+  test("a schedule is paused, triggered, resumed, changed and deleted", async () => {
     await using runtime = await openIn(mode, [report]);
     const daily = await runtime.schedule(report, {
       scheduleId: "daily",
@@ -187,7 +187,7 @@ describeModes(MODES, (mode, test) => {
     expect((await runtime.listSchedules()).schedules).toEqual([]);
   });
 
-  test("scenario 157: a backfill of two past ranges starts each of their times once, the first and the last included", async () => {
+  test("a backfill of two past ranges starts each of their times once, the first and the last included", async () => {
     await using runtime = await openIn(mode, [report]);
     await runtime.sleep("2d");
     const hourly = await runtime.schedule(report, {
@@ -204,7 +204,7 @@ describeModes(MODES, (mode, test) => {
     await hourly.delete();
   });
 
-  test("scenario 158: 02:30 in Berlin, on the days when clocks change", async () => {
+  test("02:30 in Berlin, on the days when clocks change", async () => {
     const days = [
       ["2026-03-28T12:00Z", ["2026-03-29T01:00:00Z", "2026-03-30T00:30:00Z"]],
       ["2026-10-24T12:00Z", ["2026-10-25T00:30:00Z", "2026-10-26T01:30:00Z"]],
@@ -224,7 +224,7 @@ describeModes(MODES, (mode, test) => {
     }
   });
 
-  test("scenario 159: after an hour of downtime, the runs of the last ten minutes are caught up in order", async () => {
+  test("after an hour of downtime, the runs of the last ten minutes are caught up in order", async () => {
     await using runtime = await openIn(mode, [report]);
     const minutely = await runtime.schedule(report, {
       scheduleId: "minutely",

@@ -15,7 +15,7 @@ async function idsOf(runtime: ScenarioRuntime, filter: RunFilter): Promise<strin
 }
 
 describeModes(MODES, (mode, test) => {
-  test("scenario 160: pages are stable while runs start, and counts agree", async () => {
+  test("pages are stable while runs start, and counts agree", async () => {
     const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, at: number) => {
       if (at % 3 === 0) throw new RangeError("sold out");
       if (at % 3 === 1) await ctx.sleep("1d");
@@ -98,7 +98,7 @@ describeModes(MODES, (mode, test) => {
     expect(byCustomer).toEqual({ "c-0": 10, "c-1": 10 });
   });
 
-  test("scenario 161: a run changes its attributes, and keeps them when it continues as new", async () => {
+  test("a run changes its attributes, and keeps them when it continues as new", async () => {
     const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx, round: number) => {
       if (round === 2) {
         await ctx.waitForSignal("go");

@@ -18,21 +18,21 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
 });
 
 describeModes(withPostgres(CALL_MODES), (mode, test) => {
-  test("scenario 1: a run returns its step's value; its history is start, step, end", async () => {
+  test("a run returns its step's value; its history is start, step, end", async () => {
     await using runtime = await openIn(mode, [echo]);
     const run = await runtime.startWorkflow(echo, "hello", { workflowId: "hello" });
     expect(await run.waitForCompletion()).toBe("hello");
     expect(await eventsOf(run)).toEqual(["RunStart", "Checkpoint step:echo#0", "RunComplete"]);
   });
 
-  test("scenario 2: no value, undefined, null, 0, the empty string and false survive the round trip", async () => {
+  test("no value, undefined, null, 0, the empty string and false survive the round trip", async () => {
     await using runtime = await openIn(mode, [echo]);
     for (const value of [undefined, null, 0, "", false, -0, Number.NaN]) {
       expect(await runtime.runWorkflow(echo, value)).toBe(value);
     }
   });
 
-  test("scenario 4: of ten racing starts that fail if a run is active, one succeeds", async () => {
+  test("of ten racing starts that fail if a run is active, one succeeds", async () => {
     await using runtime = await openIn(mode, [waiter]);
     const options = { workflowId: "w", ifRunning: "fail" } as const;
     const starts = Array.from({ length: 10 }, () =>
@@ -48,7 +48,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     );
   });
 
-  test("scenario 6: terminateExisting terminates the old run; the new run has its own run id and completes", async () => {
+  test("terminateExisting terminates the old run; the new run has its own run id and completes", async () => {
     const identified = defineWorkflow({ name: "identified", version: 1 }, async (ctx) => {
       ids.add(ctx.runId);
       await ctx.waitForSignal("go");
@@ -77,7 +77,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     { ifClosed: "fail", afterSuccess: "rejects", afterFailure: "rejects" },
     { ifClosed: undefined, afterSuccess: "finds", afterFailure: "finds" },
   ] as const)
-    test(`scenario 7: ifClosed ${ifClosed} after a success ${afterSuccess}, after a failure ${afterFailure}`, async () => {
+    test(`ifClosed ${ifClosed} after a success ${afterSuccess}, after a failure ${afterFailure}`, async () => {
       await using runtime = await openIn(mode, [echo, failing]);
       await runtime.runWorkflow(echo, 1, { workflowId: "good" });
       await errorOf(runtime.runWorkflow(failing, undefined, { workflowId: "bad" }));
@@ -93,7 +93,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       expect(await outcome(bad)).toBe(afterFailure);
     });
 
-  test("scenario 11: an unregistered name is refused; a run whose definition was removed waits for it", async () => {
+  test("an unregistered name is refused; a run whose definition was removed waits for it", async () => {
     await using runtime = await openIn(mode, [waiter]);
     const refused = await errorOf(runtime.startWorkflow("nobody", 1));
     expect(refused.code).toBe("ERR_WORKFLOW_NOT_REGISTERED");
@@ -106,7 +106,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toBe("at last");
   });
 
-  test("scenario 12: an input that does not fit its schema is refused with its issues and leaves no record", async () => {
+  test("an input that does not fit its schema is refused with its issues and leaves no record", async () => {
     const checked = defineWorkflow(
       {
         name: "checked",
@@ -157,7 +157,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await run.waitForCompletion()).toEqual({ id: "1", cents: 300, tags: [], score: 4 });
   });
 
-  test("scenario 13: unknown, failed, cancelled and timed out runs each reject with a distinct error", async () => {
+  test("unknown, failed, cancelled and timed out runs each reject with a distinct error", async () => {
     await using runtime = await openIn(mode, [failing, waiter]);
     const unknown = await errorOf(runtime.getRun("nobody").waitForCompletion());
     expect(unknown.code).toBe("ERR_WORKFLOW_NOT_FOUND");
@@ -175,7 +175,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect((await errorOf(cancelled.waitForCompletion())).code).toBe("ERR_WORKFLOW_CANCELLED");
   });
 
-  test("scenario 15: many concurrent starts all complete, each once", async () => {
+  test("many concurrent starts all complete, each once", async () => {
     const count = cases(200);
     await using runtime = await openIn(mode, [echo]);
     const starts = Array.from({ length: count }, (_, at) => runtime.startWorkflow(echo, at));
@@ -186,13 +186,13 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(runtime.executions("echo")).toBe(count);
   });
 
-  test("scenario 16: a name and version can be registered only once", async () => {
+  test("a name and version can be registered only once", async () => {
     await using runtime = await openIn(mode, [echo]);
     expect(() => runtime.registerWorkflow(echo)).toThrow("already registered");
     await expect(openIn(mode, [echo, echo])).rejects.toThrow("already registered");
   });
 
-  test("scenario 112: a payload at the limit is accepted, one past it is refused before anything is written", async () => {
+  test("a payload at the limit is accepted, one past it is refused before anything is written", async () => {
     await using runtime = await openIn(mode, [echo, waiter]);
     const limit = 1024 * 1024;
     // A string is encoded as one byte followed by the text in two quotes.
@@ -210,7 +210,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect(await eventsOf(run)).toEqual(["RunStart"]);
   });
 
-  test("scenario 168: rich values survive the round trip in inputs, steps, signals and results", async () => {
+  test("rich values survive the round trip in inputs, steps, signals and results", async () => {
     const rich = {
       date: new Date(5),
       map: new Map([["a", new Set([1n, 2n])]]),
@@ -234,7 +234,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     }
   });
 
-  test("scenario 9: start delay, attributes and memo are reported, and nothing runs before the delay ends", async () => {
+  test("start delay, attributes and memo are reported, and nothing runs before the delay ends", async () => {
     await using runtime = await openIn(mode, [echo]);
     const from = runtime.now();
     const run = await runtime.startWorkflow(echo, 1, {

@@ -19,8 +19,8 @@ class CardDeclined extends Error {
 
 const FAST = { initialInterval: 10, jitter: "none" } as const;
 
-describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test) => {
-  test("scenario 18: a step that fails twice runs three times; the history lists the attempts", async () => {
+describeModes(withQuickCluster(withPostgres(MODES), "a step that fails twice"), (mode, test) => {
+  test("a step that fails twice runs three times; the history lists the attempts", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
         "flaky",
@@ -47,7 +47,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     ]);
   });
 
-  test("scenario 19: after maximumAttempts the last error is thrown inside the function", async () => {
+  test("after maximumAttempts the last error is thrown inside the function", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       try {
         return await ctx.step(
@@ -67,7 +67,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(attempts(runtime, "failing")).toBe(5);
   });
 
-  test("scenario 20: errors are marked non-retryable by class, by name and by shouldRetry", async () => {
+  test("errors are marked non-retryable by class, by name and by shouldRetry", async () => {
     const policies = {
       byClass: { nonRetryableErrors: [CardDeclined] },
       byName: { nonRetryableErrors: ["CardDeclined"] },
@@ -107,7 +107,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     ]);
   });
 
-  test("scenario 21: retry delays grow by the coefficient up to the maximum, with jitter between 50 and 100 percent", async () => {
+  test("retry delays grow by the coefficient up to the maximum, with jitter between 50 and 100 percent", async () => {
     const starts: Record<string, number[]> = { none: [], equal: [] };
     const workflow = defineWorkflow(
       { name: "w", version: 1 },
@@ -140,7 +140,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     }
   });
 
-  test("scenario 22: RetryAfter sets only the next retry delay", async () => {
+  test("RetryAfter sets only the next retry delay", async () => {
     const times: number[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
@@ -160,7 +160,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(third - second).toBeLessThan(1000);
   });
 
-  test("scenario 23: maximumDuration stops retrying although attempts remain", async () => {
+  test("maximumDuration stops retrying although attempts remain", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
         "failing",
@@ -186,7 +186,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(runtime.executions("failing")).toBeGreaterThanOrEqual(4);
   });
 
-  test("scenario 25: after a kill right after the await returns, the step has run once and its result is stored", async () => {
+  test("after a kill right after the await returns, the step has run once and its result is stored", async () => {
     const { promise: hasReturned, resolve: returned } = deferred();
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const charge = await ctx.step("charge", () => ({ id: "ch-1" }));
@@ -206,7 +206,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(runtime.executions("charge")).toBe(1);
   });
 
-  test("scenario 27: an atMostOnce step that was in flight at a crash fails with StepInterruptedError", async () => {
+  test("an atMostOnce step that was in flight at a crash fails with StepInterruptedError", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx
         .step("once", () => new Promise<string>(() => {}), { semantics: "atMostOnce" })
@@ -222,7 +222,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(mode.name === "M4" ? [0, 1] : [1]).toContain(runtime.executions("once"));
   });
 
-  test("scenario 29: a step past its timeout is aborted and retried; what the zombie does later has no effect", async () => {
+  test("a step past its timeout is aborted and retried; what the zombie does later has no effect", async () => {
     const zombies: (() => void)[] = [];
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
@@ -250,7 +250,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(attempts(runtime, "hanging")).toBe(3);
   });
 
-  test("scenario 30: the run's timeout wins over a step's; the step is aborted and the run timedOut", async () => {
+  test("the run's timeout wins over a step's; the step is aborted and the run timedOut", async () => {
     let reason: unknown;
     const workflow = defineWorkflow({ name: "w", version: 1, runTimeout: "1m" }, async (ctx) =>
       ctx.step(
@@ -269,7 +269,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(reason).toBe("ERR_RUN_CLOSED");
   });
 
-  test("scenario 31: totalTimeout bounds a step with its retries and aborts the attempt in flight", async () => {
+  test("totalTimeout bounds a step with its retries and aborts the attempt in flight", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const from = ctx.now();
       const hanging = ctx.step("hanging", () => new Promise<never>(() => {}), {
@@ -291,7 +291,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(runtime.executions("hanging")).toBeGreaterThanOrEqual(2);
   });
 
-  test("scenario 32: an attempt that stops heartbeating is retried with the last heartbeat's details, also across a restart", async () => {
+  test("an attempt that stops heartbeating is retried with the last heartbeat's details, also across a restart", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
         "beating",
@@ -312,7 +312,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect([3, 4]).toContain(attempts(runtime, "beating"));
   });
 
-  test("scenario 33: ten thousand heartbeats write no more than a few log entries; the details reach the next attempt", async () => {
+  test("ten thousand heartbeats write no more than a few log entries; the details reach the next attempt", async () => {
     const seen: unknown[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
@@ -333,7 +333,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(await eventsOf(run)).toHaveLength(4);
   });
 
-  test("scenario 34: a step's abort signal carries the reason for the abort", async () => {
+  test("a step's abort signal carries the reason for the abort", async () => {
     const reasons: Record<string, string> = {};
     const watch =
       (name: string) =>
@@ -366,7 +366,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     });
   });
 
-  test("scenario 35: a result that cannot be stored fails the step, names it, and is not retried", async () => {
+  test("a result that cannot be stored fails the step, names it, and is not retried", async () => {
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
     const results = { fn: () => 1, symbol: Symbol("s"), cyclic: { self: cyclic } };
@@ -382,7 +382,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     }
   });
 
-  test("scenario 37: a hundred steps in Promise.all run at the same time, and their results are in order", async () => {
+  test("a hundred steps in Promise.all run at the same time, and their results are in order", async () => {
     let atOnce = 0;
     let most = 0;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
@@ -414,7 +414,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(runtime.executions("part")).toBe(100);
   });
 
-  test("scenario 39: allSettled and any are the native ones, errors included", async () => {
+  test("allSettled and any are the native ones, errors included", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const once = { retry: { maximumAttempts: 1 } };
       const fail = (name: string): Promise<never> =>
@@ -448,7 +448,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     });
   });
 
-  test("scenario 41: a context call inside a step is refused with a clear error", async () => {
+  test("a context call inside a step is refused with a clear error", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step("outer", async () => {
         await new Promise((resolve) => setTimeout(resolve, 1));
@@ -462,7 +462,7 @@ describeModes(withQuickCluster(withPostgres(MODES), "scenario 18"), (mode, test)
     expect(runtime.executions("inner")).toBe(0);
   });
 
-  test("scenario 42: an unawaited step is abandoned when the function returns", async () => {
+  test("an unawaited step is abandoned when the function returns", async () => {
     let aborted: unknown;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       ctx

@@ -97,7 +97,7 @@ describe("a flipped bit in the write-ahead file is refused", () => {
 });
 
 describe("a write-ahead file that is truncated", () => {
-  test("scenario 134: inside its last record loses an unacknowledged batch, which is recovered from the journal", async () => {
+  test("inside its last record loses an unacknowledged batch, which is recovered from the journal", async () => {
     for (const template of [closed, killed]) {
       for (const drop of [1, 5, 40]) {
         const verdict = await judge(template, (files) => {
@@ -144,7 +144,7 @@ describe("a write-ahead file that is truncated", () => {
     expect(verdict).toEqual(openedWhole(killed));
   });
 
-  test("scenario 134: a sector of zeros in the middle is refused", async () => {
+  test("a sector of zeros in the middle is refused", async () => {
     await expectRefused(killed, (files) => {
       const bytes = bytesIn(files, fileNamed(files, LOG));
       bytes.fill(0, 512, 1024);

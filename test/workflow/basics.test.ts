@@ -8,7 +8,7 @@ const hello = defineWorkflow({ name: "hello", version: 1 }, async (ctx, name: st
 );
 
 describe("basics", () => {
-  test("scenario 1: a run with one step returns its value, with a start, a checkpoint and an end in the log", async () => {
+  test("a run with one step returns its value, with a start, a checkpoint and an end in the log", async () => {
     const node = await Harness.open({ workflows: [hello] });
     expect(await node.run(hello, "Ada", { workflowId: "h" })).toBe("Hello, Ada");
     expect(node.events).toEqual(["started h", "step:compose#0", "completed h"]);

@@ -1,4 +1,4 @@
-/** Goal: a cancel reaches the right operations, in order and in one turn, and cleanup is durable. Scenarios 93 to 100. */
+/** Goal: a cancel reaches the right operations, in order and in one turn, and cleanup is durable. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -43,7 +43,7 @@ const blockings: Record<string, (ctx: Context) => Promise<unknown>> = {
 
 describe("cancellation", () => {
   test.each(Object.entries(blockings))(
-    "scenario 93: a run that waits in a %s is cancelled, its cleanup is durable, and nothing is left in the state",
+    "a run that waits in a %s is cancelled, its cleanup is durable, and nothing is left in the state",
     async (_name, block) => {
       const workflow = workflowOf(async (ctx) => {
         try {
@@ -73,7 +73,7 @@ describe("cancellation", () => {
     },
   );
 
-  test("scenario 34, 93: a running step is aborted with reason ERR_CANCELLED, and its late result has no effect", async () => {
+  test("a running step is aborted with reason ERR_CANCELLED, and its late result has no effect", async () => {
     const reasons: string[] = [];
     let zombie: (value: string) => void = () => {};
     const workflow = workflowOf(async (ctx) =>
@@ -185,7 +185,7 @@ describe("cancellation", () => {
     ]);
   });
 
-  test("scenario 95: a shielded scope and everything it starts complete although the run is cancelled", async () => {
+  test("a shielded scope and everything it starts complete although the run is cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
       const shielded = ctx.scope(
         "safe",
@@ -211,7 +211,7 @@ describe("cancellation", () => {
     });
   });
 
-  test("scenario 97: an inner scope that is cancelled by its timeout leaves the outer one running", async () => {
+  test("an inner scope that is cancelled by its timeout leaves the outer one running", async () => {
     const workflow = workflowOf(async (ctx) =>
       ctx.scope("outer", async (scoped) => {
         const inner = scoped
@@ -225,7 +225,7 @@ describe("cancellation", () => {
     expect(await node.run(workflow)).toEqual(["ScopeTimeoutError", false]);
   });
 
-  test("scenario 94: cancel before the function starts, twice, and after the end", async () => {
+  test("cancel before the function starts, twice, and after the end", async () => {
     let calls = 0;
     const workflow = workflowOf(async (ctx) => {
       calls += 1;
@@ -461,7 +461,7 @@ describe("cancellation", () => {
 });
 
 describe("other ways to end", () => {
-  test("scenario 100: after terminate no code of the run is executed, not even finally", async () => {
+  test("after terminate no code of the run is executed, not even finally", async () => {
     const ran: string[] = [];
     const reasons: string[] = [];
     const workflow = workflowOf(async (ctx) => {
@@ -492,7 +492,7 @@ describe("other ways to end", () => {
     expect([...node.disk.state.rows.keys()].filter((key) => key.startsWith("timer/"))).toEqual([]);
   });
 
-  test("scenario 30: the run's timeout wins over the step's; the run is timedOut and the step aborted", async () => {
+  test("the run's timeout wins over the step's; the run is timedOut and the step aborted", async () => {
     const reasons: string[] = [];
     const workflow = workflowOf(async (ctx) =>
       ctx.step(
@@ -513,7 +513,7 @@ describe("other ways to end", () => {
     expect(node.events.at(-1)).toMatch(/^timedOut/);
   });
 
-  test("scenario 9: the function is called once when the start delay ends, also after a restart", async () => {
+  test("the function is called once when the start delay ends, also after a restart", async () => {
     const calledAt: number[] = [];
     const workflow = workflowOf(async (ctx) => {
       calledAt.push(ctx.now());

@@ -1,6 +1,5 @@
 /**
- * Goal: the context's variables, time, random numbers, logger and validation behave as DESIGN specifies. Scenarios 16, 17, 47, 114,
- * 168, 171.
+ * Goal: the context's variables, time, random numbers, logger and validation behave as documented.
  */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
@@ -55,7 +54,7 @@ describe("variables", () => {
     expect(result).toEqual({ refused: true, value: { items: [1, 3] }, same: true });
   });
 
-  test("scenario 168: rich values survive the round trip, and values that cannot be frozen are copied on every read", async () => {
+  test("rich values survive the round trip, and values that cannot be frozen are copied on every read", async () => {
     const rich = { at: new Date(5), set: new Set([1n]), map: new Map([["k", /x/g]]), u: undefined };
     const result = await inRun(async (ctx) => {
       const v = await ctx.replicatedVar("rich", rich);
@@ -105,7 +104,7 @@ describe("variables", () => {
 });
 
 describe("time and random numbers", () => {
-  test("scenario 114: now, random and uuid are the same on replay, and differ in another run", async () => {
+  test("now, random and uuid are the same on replay, and differ in another run", async () => {
     const seen: unknown[][] = [];
     const workflow = defineWorkflow({ name: "dice", version: 1 }, async (ctx) => {
       const rolled: unknown[] = [ctx.uuid(), ctx.random(), ctx.now()];
@@ -139,7 +138,7 @@ describe("time and random numbers", () => {
     expect(new Set(uuids).size).toBe(1000);
   });
 
-  test("scenario 47: a time in the past and one in the far future are accepted", async () => {
+  test("a time in the past and one in the far future are accepted", async () => {
     const workflow = defineWorkflow({ name: "far", version: 1 }, async (ctx) => {
       await ctx.sleepUntil(new Date(0));
       await ctx.sleepUntil(1);
@@ -155,7 +154,7 @@ describe("time and random numbers", () => {
 });
 
 describe("the logger", () => {
-  test("scenario 171: no line is repeated by a replay, none is written by a follower", async () => {
+  test("no line is repeated by a replay, none is written by a follower", async () => {
     const lines: string[] = [];
     const logger: Logger = {
       debug: () => {},

@@ -98,7 +98,7 @@ describe("divergence", () => {
     expect(node.blocked).toHaveLength(1);
   });
 
-  test("scenario 115: a branch on non-durable random numbers is detected on a follower", async () => {
+  test("a branch on non-durable random numbers is detected on a follower", async () => {
     let roll = 0;
     const workflow = defineWorkflow({ name: "dice", version: 1 }, async (ctx) => {
       roll += 1;
@@ -127,7 +127,7 @@ describe("a non-durable await", () => {
       release.push(resolve);
     });
 
-  test("scenario 120: with nothing pending, the run is blocked and the last operation is reported", async () => {
+  test("with nothing pending, the run is blocked and the last operation is reported", async () => {
     release = [];
     const node = await Harness.open({ workflows: [raw] });
     await node.start(raw, undefined, { workflowId: "r" });
@@ -142,7 +142,7 @@ describe("a non-durable await", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("scenario 120: in warn mode the run continues, and a slower node waits for its operation", async () => {
+  test("in warn mode the run continues, and a slower node waits for its operation", async () => {
     const warnings: string[] = [];
     const logger: Logger = {
       debug: () => {},

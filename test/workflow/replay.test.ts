@@ -139,7 +139,7 @@ describe("replay always", () => {
     expect(reasons).toEqual(["ERR_CANCELLED"]);
   });
 
-  test("scenario 121: a step that mutates the function's variables causes a result mismatch", async () => {
+  test("a step that mutates the function's variables causes a result mismatch", async () => {
     const results: unknown[] = [];
     for (const settings of [{}, ALWAYS]) {
       const workflow = workflowOf(async (ctx) => {

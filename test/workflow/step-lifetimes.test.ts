@@ -1,5 +1,5 @@
 /**
- * Goal: attempts time out, have their start recorded where that matters, and report their progress. Scenarios 27 to 35, 41, 42. Method: a
+ * Goal: attempts time out, have their start recorded where that matters, and report their progress. Method: a
  * process is stopped in the middle of an attempt and another one opened over the same disk.
  */
 import { describe, expect, test } from "vitest";
@@ -35,7 +35,7 @@ function never(): Promise<never> {
 }
 
 describe("timeouts", () => {
-  test("scenario 31: totalTimeout bounds the step with its retries and aborts the attempt in flight", async () => {
+  test("totalTimeout bounds the step with its retries and aborts the attempt in flight", async () => {
     const started: number[] = [];
     const reasons: string[] = [];
     const workflow = oneStep(
@@ -119,7 +119,7 @@ describe("timeouts", () => {
     expect(reported[1]).toContain("StepInterruptedError");
   });
 
-  test("scenario 32: an attempt that stops heartbeating is retried with the last heartbeat's details", async () => {
+  test("an attempt that stops heartbeating is retried with the last heartbeat's details", async () => {
     const seen: unknown[] = [];
     const workflow = oneStep(
       async ({ attempt, heartbeat, lastHeartbeat }) => {
@@ -142,7 +142,7 @@ describe("timeouts", () => {
     expect(failed).toEqual(["HeartbeatTimeoutError", "HeartbeatTimeoutError"]);
   });
 
-  test("scenario 32: the details of the last heartbeat reach the attempt after a restart", async () => {
+  test("the details of the last heartbeat reach the attempt after a restart", async () => {
     const seen: [number, unknown][] = [];
     const workflow = oneStep(
       async ({ attempt, heartbeat, lastHeartbeat }) => {
@@ -165,7 +165,7 @@ describe("timeouts", () => {
     ]);
   });
 
-  test("scenario 33: ten thousand heartbeats write at most one log entry per half of the heartbeat timeout", async () => {
+  test("ten thousand heartbeats write at most one log entry per half of the heartbeat timeout", async () => {
     const workflow = oneStep(
       async ({ heartbeat }) => {
         for (let at = 0; at < 10_000; at += 1) {
@@ -220,7 +220,7 @@ describe("timeouts", () => {
   });
 });
 
-describe("scenario 34: the reasons of the abort signal are distinguishable", () => {
+describe("the reasons of the abort signal are distinguishable", () => {
   test.each<[string, StepOptions, (node: Harness, workflow: AnyWorkflow) => unknown, string]>([
     ["timeout", { timeout: 100 }, () => null, "ERR_STEP_TIMEOUT"],
     ["totalTimeout", { totalTimeout: 100 }, () => null, "ERR_STEP_TIMEOUT"],
@@ -268,7 +268,7 @@ describe("at most once", () => {
     }
   });
 
-  test("scenario 27: a step that had started before a kill fails with StepInterruptedError and is not called again", async () => {
+  test("a step that had started before a kill fails with StepInterruptedError and is not called again", async () => {
     let calls = 0;
     const workflow = oneStep(
       () => {
@@ -611,7 +611,7 @@ describe("interruptions", () => {
 });
 
 describe("other lifecycle cases", () => {
-  test("scenario 29: a zombie's late heartbeats, result and rejection change nothing", async () => {
+  test("a zombie's late heartbeats, result and rejection change nothing", async () => {
     const zombies: { step: StepContext; end: (how: "ok" | "bad") => void }[] = [];
     const workflow = oneStep(
       (step) => {
@@ -640,7 +640,7 @@ describe("other lifecycle cases", () => {
     expect(failed).toHaveLength(2);
   });
 
-  test("scenario 41: a context call inside a step throws, the step fails without a retry, and the run continues", async () => {
+  test("a context call inside a step throws, the step fails without a retry, and the run continues", async () => {
     for (const isAsync of [false, true]) {
       let calls = 0;
       const workflow = defineWorkflow({ name: "nested", version: 1 }, async (ctx) => {
@@ -662,7 +662,7 @@ describe("other lifecycle cases", () => {
     }
   });
 
-  test("scenario 42: an unawaited step is abandoned when the function returns, with a warning that names it", async () => {
+  test("an unawaited step is abandoned when the function returns, with a warning that names it", async () => {
     const lines: LogLine[] = [];
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "forgetful", version: 1 }, async (ctx) => {

@@ -1,4 +1,4 @@
-/** Goal: steps are retried exactly as their policy says, and end with the right outcome. Scenarios 18 to 42. */
+/** Goal: steps are retried exactly as their policy says, and end with the right outcome. */
 import { describe, expect, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -45,7 +45,7 @@ function gaps(started: readonly number[]): number[] {
 }
 
 describe("retries", () => {
-  test("scenario 18: a step that fails twice runs three times, and the workflow sees only the success", async () => {
+  test("a step that fails twice runs three times, and the workflow sees only the success", async () => {
     const { begun, result, node } = await attempts(2, {});
     expect(begun).toHaveLength(3);
     expect(result).toBe("attempt 3");
@@ -64,7 +64,7 @@ describe("retries", () => {
     ]);
   });
 
-  test("scenario 20: non-retryable errors are not retried", async () => {
+  test("non-retryable errors are not retried", async () => {
     class CardDeclined extends Error {
       override readonly name = "CardDeclined";
     }
@@ -86,7 +86,7 @@ describe("retries", () => {
     }
   });
 
-  test("scenario 21: retry delays follow the policy, and are never shorter", async () => {
+  test("retry delays follow the policy, and are never shorter", async () => {
     const retry: RetryPolicy = {
       initialInterval: 100,
       backoffCoefficient: 2,
@@ -102,7 +102,7 @@ describe("retries", () => {
     });
   });
 
-  test("scenario 22: a thrown RetryAfter sets the next retry delay", async () => {
+  test("a thrown RetryAfter sets the next retry delay", async () => {
     const retry: RetryPolicy = { initialInterval: 10, jitter: "none" };
     const { begun } = await attempts(2, retry, (attempt) =>
       attempt === 1 ? new RetryAfter("3s") : new Error("again"),
@@ -112,7 +112,7 @@ describe("retries", () => {
     expect(second).toBeLessThan(100);
   });
 
-  test("scenario 23: maximumDuration ends the retrying", async () => {
+  test("maximumDuration ends the retrying", async () => {
     const retry: RetryPolicy = {
       initialInterval: 100,
       backoffCoefficient: 1,
@@ -127,7 +127,7 @@ describe("retries", () => {
 });
 
 describe("results", () => {
-  test("scenario 35: a result that cannot be stored fails the step once, with a typed error naming it", async () => {
+  test("a result that cannot be stored fails the step once, with a typed error naming it", async () => {
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
     const values: [string, unknown][] = [
@@ -179,7 +179,7 @@ describe("results", () => {
     expect(await node.run(workflow)).toEqual([false, 2, 3]);
   });
 
-  test("scenario 37: a hundred steps run at the same time, with results in the order of input", async () => {
+  test("a hundred steps run at the same time, with results in the order of input", async () => {
     let running = 0;
     let most = 0;
     const workflow = defineWorkflow({ name: "hundred", version: 1 }, async (ctx) =>
@@ -200,7 +200,7 @@ describe("results", () => {
     expect(most).toBe(100);
   });
 
-  test("scenario 39: Promise.any and allSettled behave natively, with the same AggregateError on a follower", async () => {
+  test("Promise.any and allSettled behave natively, with the same AggregateError on a follower", async () => {
     const aggregates: unknown[] = [];
     const workflow = defineWorkflow({ name: "any", version: 1 }, async (ctx) => {
       const failing = (name: string): Promise<never> =>
@@ -278,7 +278,7 @@ describe("the step's context", () => {
     });
   });
 
-  test("scenario 42: an unawaited step is abandoned when the function returns", async () => {
+  test("an unawaited step is abandoned when the function returns", async () => {
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "abandon", version: 1 }, async (ctx) => {
       void ctx.step("forgotten", ({ abortSignal }) => {

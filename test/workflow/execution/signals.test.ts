@@ -1,4 +1,4 @@
-/** Goal: signals reach waits and handlers in log order, each once, whether the signal or the wait comes first. Scenarios 52 to 63. */
+/** Goal: signals reach waits and handlers in log order, each once, whether the signal or the wait comes first. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { signal } from "../../../src/api/messages.ts";
@@ -25,7 +25,7 @@ test("a signal that the workflow does not declare is refused with an error to it
 });
 
 describe("waits", () => {
-  test("scenario 52: a wait receives a signal that arrived earlier, even before the function started", async () => {
+  test("a wait receives a signal that arrived earlier, even before the function started", async () => {
     const workflow = workflowOf(async (ctx) => {
       const first = await ctx.waitForSignal<number>("x");
       await ctx.sleep(100);
@@ -45,7 +45,7 @@ describe("waits", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual([1, 2]);
   });
 
-  test("scenario 55: signals of one name do not delay those of another, and unconsumed signals are buffered", async () => {
+  test("signals of one name do not delay those of another, and unconsumed signals are buffered", async () => {
     const workflow = workflowOf(async (ctx) => [
       await ctx.waitForSignal("b"),
       await ctx.waitForSignal("a"),
@@ -133,7 +133,7 @@ describe("waits", () => {
 });
 
 describe("handlers", () => {
-  test("scenario 59: a handler may run steps in its own scope, and the run does not end before it", async () => {
+  test("a handler may run steps in its own scope, and the run does not end before it", async () => {
     const workflow = workflowOf(async (ctx) => {
       const stored: string[] = [];
       ctx.onSignal<string>("save", async (scoped, text) => {
@@ -154,7 +154,7 @@ describe("handlers", () => {
     expect(node.events.at(-1)).toMatch(/^completed/);
   });
 
-  test("scenario 60: a throwing handler fails the run, whatever else is in progress, but not the process", async () => {
+  test("a throwing handler fails the run, whatever else is in progress, but not the process", async () => {
     for (const isAsync of [true, false]) {
       const workflow = workflowOf(async (ctx) => {
         ctx.onSignal("boom", (scoped) => {
