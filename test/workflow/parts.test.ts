@@ -1,6 +1,6 @@
 /** Goal: the small parts of the engine keep their own invariants: turns, queue, timers, random numbers, tasks. */
 import * as fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { ActiveRun } from "../../src/machine/effects.ts";
 import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
@@ -95,6 +95,24 @@ describe("TurnQueue", () => {
     // Three turns of 2 ms exceed the 5 ms; no run gets a second turn before all have had their first.
     expect(iterations.every((iteration) => iteration.length <= 3)).toBe(true);
     expect(iterations.flat().join("")).toBe("abcdabcdabcd");
+  });
+
+  test("the macrotasks for a turn do not grow with the number of turns that wait", () => {
+    const macrotasksPerTurn = (count: number): number => {
+      const scheduler = new LoopScheduler();
+      const setImmediate = vi.spyOn(scheduler, "setImmediate");
+      const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
+      const order: number[] = [];
+      for (let runNumber = 0; runNumber < count; runNumber += 1) {
+        const turn = (): void => void (scheduler.time += 0.05);
+        const run = { workflowId: "r", runNumber };
+        turns.enqueue({ run, watchId: 0, turn, drained: () => order.push(runNumber) });
+      }
+      while (scheduler.iterate());
+      expect(order).toEqual(Array.from({ length: count }, (_, at) => at));
+      return setImmediate.mock.calls.length / count;
+    };
+    expect(macrotasksPerTurn(10_000)).toBeLessThan(macrotasksPerTurn(1000) * 1.2);
   });
 
   test("an error thrown by a turn stops the queue and is reported", () => {
@@ -223,6 +241,36 @@ test("a timer that fired too early is checked again soon, even if other timers a
   timers.arm([timerAt(100), timerAt(3_600_000)]);
   await scheduler.run();
   expect(fired).toEqual([100, 101, 3_600_000]);
+});
+
+test("timers that fall due together fire in order, as fast as the log commits them", async () => {
+  const scheduler = new VirtualScheduler();
+  const fired: string[] = [];
+  let [inFlight, inFlightMax] = [0, 0];
+  const timers: DueTimers = new DueTimers({
+    scheduler,
+    machineTimeNow: () => scheduler.now(),
+    isLive: () => true,
+    due: (timer) => {
+      timers.fire(timer, (owner) => {
+        fired.push(timer.operation.key);
+        inFlight += 1;
+        inFlightMax = Math.max(inFlightMax, inFlight);
+        scheduler.setTimeout(() => {
+          inFlight -= 1;
+          owner.proposalSettled({ type: "lost" });
+        }, 50);
+        return true;
+      });
+    },
+  });
+  const keys = Array.from({ length: 2000 }, (_, at) => `sleep#${at}`);
+  const operation = { deadline: 100, attempt: 0, progress: null };
+  timers.arm(keys.map((key) => ({ run: {} as Timer["run"], operation: { ...operation, key } })));
+  await scheduler.run();
+  expect(fired).toEqual(keys);
+  expect(inFlightMax).toBe(256);
+  expect(scheduler.now()).toBe(100 + 8 * 50);
 });
 
 test("a distant timer is barely late after the machine was suspended", async () => {

@@ -19,6 +19,9 @@ export interface TurnTaker extends WatchedTurns {
   drained(): void;
 }
 
+/** Maximum number of turns that have their macrotasks. Those over the budget are scheduled again, which must not cost more in a long queue. */
+const SCHEDULED_MAX = 256;
+
 /** Round robin over the runs that have something to consume. */
 export class TurnQueue {
   readonly #scheduler: Scheduler;
@@ -32,6 +35,8 @@ export class TurnQueue {
   #isInTurn = false;
   /** Number of turns scheduled and not yet started. */
   #scheduled = 0;
+  /** Number of turns that the next `over` must schedule. */
+  #unscheduled = 0;
   /** Turns left in this event loop iteration: those scheduled before its first turn started. */
   #windowLeft = 0;
   #windowStart = 0;
@@ -109,7 +114,12 @@ export class TurnQueue {
   }
 
   /** Called at the root, which the scheduler would otherwise enter for each macrotask. */
-  readonly #schedule = (count: number): void => {
+  readonly #schedule = (added: number): void => {
+    const wanted = this.#unscheduled + added;
+    const count =
+      wanted + this.#scheduled > SCHEDULED_MAX ? SCHEDULED_MAX - this.#scheduled : wanted;
+    this.#unscheduled = wanted - count;
+    if (count === 0) return;
     this.#scheduled += count;
     for (let turn = 0; turn < count; turn += 1) {
       this.#scheduler.setImmediate(this.#turn);
@@ -129,7 +139,7 @@ export class TurnQueue {
     if (this.#stopped) return;
     this.#startedAt = this.#scheduler.now();
     if (this.#startedAt - this.#windowStart > this.#turnBudgetMs) {
-      atRoot(this.#schedule, 1);
+      this.#unscheduled += 1;
       return;
     }
     const taker = this.#take();
@@ -159,6 +169,7 @@ export class TurnQueue {
 
   readonly #over = (): void => {
     this.#current = null;
+    if (this.#unscheduled > 0 && !this.#stopped) atRoot(this.#schedule, 0);
   };
 
   #take(): TurnTaker | undefined {

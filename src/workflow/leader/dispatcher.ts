@@ -477,14 +477,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       });
       return;
     }
-    const owner: ProposalOwner = {
-      proposalSettled: (outcome) => {
-        // If the state machine found that the timer fired too early, it is armed again.
-        if (outcome.type === "committed") this.#timers.addAgain(timer);
-      },
-    };
     const fired = { type: "TimerFired", ...refOf(slot), key } as const;
-    this.#own.propose(slot, isPromiseKey(key) ? { ...fired, settles: true } : fired, owner);
+    const command = isPromiseKey(key) ? { ...fired, settles: true } : fired;
+    this.#timers.fire(timer, (owner) => this.#own.propose(slot, command, owner));
   }
 }
 

@@ -10,6 +10,7 @@
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
+import type { ProposalOwner } from "./proposals.ts";
 
 interface DueTimersOptions {
   readonly scheduler: Scheduler;
@@ -26,6 +27,9 @@ interface DueTimersOptions {
 /** Delay before retrying a timer that fired too early by the log clock or could not be proposed, in ms. */
 const RETRY_MS = 1;
 
+/** Maximum number of timers that fire in one macrotask, or wait for their commit. More would fill the log's capacity, which calls need too. */
+const FIRING_MAX = 256;
+
 /** The log clock is checked again after this share of the remaining time. */
 const CHECK_SHARE = 1 / 16;
 /** Minimum interval between those checks, in ms. */
@@ -38,6 +42,8 @@ export class DueTimers {
   #isArmed = false;
   #alarm: TimerHandle | null = null;
   #alarmDeadline = 0;
+  /** Number of fired timers whose proposals have not settled. */
+  #firing = 0;
 
   constructor(options: DueTimersOptions) {
     this.#options = options;
@@ -63,6 +69,19 @@ export class DueTimers {
     if (!this.#isArmed) return;
     this.#timers.add(timer);
     this.#armFirst();
+  }
+
+  /** Fires a due timer. `propose` returns false if the owner will never be called. */
+  fire(timer: Timer, propose: (owner: ProposalOwner) => boolean): void {
+    const isProposed = propose({
+      proposalSettled: (outcome) => {
+        // If the state machine found that the timer fired too early, it is armed again.
+        if (outcome.type === "committed") this.addAgain(timer);
+        if (this.#firing === FIRING_MAX) this.#armFirst();
+        this.#firing -= 1;
+      },
+    });
+    if (isProposed) this.#firing += 1;
   }
 
   /** Adds back a timer that was due but did not take effect. It is retried shortly. */
@@ -113,9 +132,9 @@ export class DueTimers {
     this.#alarm = null;
     if (!this.#isArmed) return;
     const now = this.#options.machineTimeNow();
-    for (;;) {
+    for (let count = 0; count < FIRING_MAX; count += 1) {
       const first = this.#timers.peek();
-      if (first === undefined) return;
+      if (first === undefined || this.#firing === FIRING_MAX) return;
       if (first > now) break;
       const timer = this.#timers.pop();
       if (timer === undefined) continue;
