@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { measureBacklog } from "./backlog.ts";
 import { measureBackup } from "./backup.ts";
+import { measureBurst } from "./burst.ts";
 import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
 import { measureDashboard } from "./dashboard.ts";
@@ -41,6 +42,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
+  --burst 500000                              that many sleeping runs that fall due together
   --schedules 1000                            creating and listing that many schedules
   --large-values 8                            steps that return that many MB, on three nodes
   --opening 10000                             opening a node with that many runs
@@ -77,6 +79,7 @@ const { values, positionals } = parseArgs({
     deleting: { type: "string" },
     disk: { type: "string" },
     backlog: { type: "string" },
+    burst: { type: "string" },
     schedules: { type: "string" },
     "large-values": { type: "string" },
     opening: { type: "string" },
@@ -159,6 +162,7 @@ const SIZED = [
     min: 10_000,
     measure: (runs: number) => measureBacklog(runs, Number(oneOf("nodes", ["1", "3"]))),
   },
+  { option: "burst", min: 100, measure: measureBurst },
   { option: "schedules", min: 1, measure: measureSchedules },
   { option: "large-values", min: 1, measure: measureLargeValues },
   { option: "opening", min: 1, measure: measureOpening },
