@@ -125,7 +125,7 @@ export interface RuntimeOptions {
   idleEviction?: Duration | undefined;
   /**
    * Maximum number of runs cached in memory. Above it, waiting runs are evicted immediately, also those whose steps wait for
-   * `stepConcurrency` or a queue. A run with a step in flight stays. @defaultValue 10,000
+   * `stepConcurrency` or a queue. A run with a step in flight stays, and woken runs wait for room. @defaultValue 10,000
    */
   maxResidentRuns?: number | undefined;
   /**

@@ -27,6 +27,7 @@ import {
   type StepsOnNode,
   stepsOnNode,
 } from "./cache/run-status.ts";
+import { BACKLOG, STEPS } from "./cache/wake-queue.ts";
 import {
   type ExecutorOwner,
   RunExecutor,
@@ -114,7 +115,7 @@ export class WorkflowEngine implements ExecutorOwner {
         return slot;
       },
       hydrate: (slot) => {
-        if (this.#slots.get(slot.run) === slot) this.#cachedRuns.hydrate(slot);
+        if (this.#slots.get(slot.run) === slot) this.#cachedRuns.hydrateSoon(slot, STEPS);
       },
       inTurn: (slot, work) => {
         this.#stepTurn(slot, work);
@@ -154,7 +155,7 @@ export class WorkflowEngine implements ExecutorOwner {
     // Oldest first. A suspended run has nothing to do until its next event.
     for (const run of this.#slots.loaded()) {
       if (isRecordedAsSuspended(run) && this.#guard.suspicionOf(run) === null) continue;
-      this.#cachedRuns.hydrateSoon(this.#slots.add(run));
+      this.#cachedRuns.hydrateSoon(this.#slots.add(run), BACKLOG);
     }
     for (const run of this.#formerSuspects) {
       if (this.#slots.active(run) === undefined) this.#guard.clearSuspicion(run);
@@ -242,7 +243,7 @@ export class WorkflowEngine implements ExecutorOwner {
     for (const slot of this.#slots.values()) {
       const { run } = slot;
       if (run.workflowName === name && run.workflowVersion === version)
-        this.#cachedRuns.hydrateSoon(slot);
+        this.#cachedRuns.hydrateSoon(slot, BACKLOG);
     }
   }
 
@@ -270,7 +271,7 @@ export class WorkflowEngine implements ExecutorOwner {
   /** Called when this node leads in `term` and has applied everything before the term's first entry. */
   leads(term: number, isClusterHeld: boolean): void {
     if (this.#stopped) return;
-    this.#cachedRuns.replayBacklog(this.#slots.values());
+    this.#cachedRuns.queueBacklog(this.#slots.values(), isClusterHeld);
     this.#dispatcher.startTerm(term, isClusterHeld);
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
@@ -281,12 +282,13 @@ export class WorkflowEngine implements ExecutorOwner {
       else if (!executor.checkThrows())
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
+    this.#cachedRuns.replayNext();
   }
 
   /** Called on the leader when the hold of the cluster has ended: dispatches each run again, once it has consumed all its events. */
   clusterReleased(heldSince: number): void {
     if (this.#stopped) return;
-    this.#cachedRuns.replayBacklog(this.#slots.values());
+    this.#cachedRuns.queueBacklog(this.#slots.values(), false);
     this.#dispatcher.clusterReleased();
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
@@ -296,6 +298,7 @@ export class WorkflowEngine implements ExecutorOwner {
         this.#dispatcher.maybeDispatch(slot, executor);
       });
     }
+    this.#cachedRuns.replayNext();
   }
 
   /** Called when this node stops leading. */

@@ -112,9 +112,15 @@ afterEach(async () => {
   await cluster.close();
 });
 
+interface RestoredOptions {
+  readonly size: number;
+  readonly seed?: number;
+  readonly maxResidentRuns?: number;
+}
+
 /** Runs `before` on a single node, and opens that node again as a held cluster of `size` nodes. */
 async function restored(
-  { size, seed = 1 }: { readonly size: number; readonly seed?: number },
+  { size, seed = 1, maxResidentRuns = 10_000 }: RestoredOptions,
   before: (runtime: WorkflowRuntime) => Promise<unknown> = async () => {},
 ): Promise<void> {
   isBeforeBackup = true;
@@ -126,7 +132,7 @@ async function restored(
     trailingEntries: 0,
     timing: { tickMs: 50, electionTicks: 8 },
     retention: { ...RETENTION, ageMs: 4000 },
-    execution: { idleEvictionMs: 2000 },
+    execution: { idleEvictionMs: 2000, maxResidentRuns },
   });
   await cluster.wait(before(cluster.node("n1")));
   await cluster.advance(100);
@@ -172,6 +178,30 @@ async function restartLeader(): Promise<void> {
 }
 
 describe.each([1, 3])("a held cluster of %d", (size) => {
+  test("keeps to maxResidentRuns while runs are woken, and when it is released", async () => {
+    const ids = Array.from({ length: 60 }, (_, at) => `r${at}`);
+    await restored({ size, maxResidentRuns: 10 }, async (runtime) => {
+      for (const [at, id] of ids.entries())
+        await start(runtime, at < 30 ? "listens" : "sleeps", id);
+    });
+    let peak = 0;
+    const count = (): void => {
+      const counts = cluster.living.map((id) => cluster.core(id).group.cachedRunCount);
+      peak = Math.max(peak, ...counts);
+    };
+    for (const id of ids.slice(0, 30)) await cluster.wait(client().getRun(id).signal("go"));
+    await cluster.advance(4 * LONG_MS);
+    count();
+    await cluster.wait(client().cluster.release());
+    await cluster.until(() => {
+      count();
+      return calls.length === ids.length;
+    });
+    expect(calls.toSorted()).toEqual(ids.map((id) => `${id}#1`).toSorted());
+    // One run exceeds the limit, and each of three lanes may have one in the reserve.
+    expect(peak).toBeLessThanOrEqual(14);
+  });
+
   test("starts no step and fires no timer, across restarts, and runs each once when released", async () => {
     await restored({ size }, async (runtime) => {
       for (const name of ["sleeps", "listens", "hangs", "retries"]) await start(runtime, name);

@@ -155,7 +155,7 @@ export class AppliedEffects {
   /** Hydrates the run. The start of an attempt is not a history event, so the run may be suspended, but the next leader needs it in memory. */
   #attemptStarted(run: ActiveRun): void {
     const slot = this.#slots.wake(run);
-    if (slot !== undefined) this.#cachedRuns.hydrate(slot);
+    if (slot !== undefined) this.#cachedRuns.hydrateSoon(slot);
   }
 
   #ended(effect: RunEndedEffect): void {

@@ -31,6 +31,7 @@ import { NO_OWNER } from "../leader/proposals.ts";
 import { RunSlot } from "../leader/run-slot.ts";
 import type { EngineOptions } from "./engine-options.ts";
 import { Eviction, isAnchored, isRecordedAsSuspended } from "./eviction.ts";
+import { BACKLOG, type LaneKey, WakeQueue } from "./wake-queue.ts";
 
 interface CachedRunsOptions extends EngineOptions {
   readonly owner: ExecutorOwner;
@@ -42,8 +43,8 @@ interface CachedRunsOptions extends EngineOptions {
 }
 
 const EVICTED: Error = new Error("the run was evicted from the cache");
-/** Maximum number of runs that `hydrateSoon` has replaying at a time. */
-const REPLAYS_MAX = 64;
+const STALLED =
+  "runs wait for memory: the cached runs are at maxResidentRuns or maxResidentBytes, and none can be evicted";
 
 /** The runs of one group whose functions are in memory. */
 export class CachedRuns {
@@ -52,9 +53,8 @@ export class CachedRuns {
   readonly #eviction: Eviction;
   /** Null when runs may be hydrated concurrently. */
   #recovery: CrashLoopRecovery | null = null;
-  /** Runs that wait for their turn in `hydrateSoon`. */
-  #toReplay = new Fifo<RunSlot>();
-  #replays = 0;
+  readonly #woken: WakeQueue;
+  #isClusterHeld = false;
   #stopped = false;
 
   constructor(options: CachedRunsOptions) {
@@ -69,6 +69,21 @@ export class CachedRuns {
       isAnchored: (slot) => this.#mayEvict(slot),
       evict: (slot) => {
         this.#evict(slot);
+      },
+      trimmed: () => this.#woken.next(),
+    });
+    this.#woken = new WakeQueue({
+      scheduler: options.scheduler,
+      cache: this.#eviction,
+      isWaiting: (slot) => slot.progress.state === "backlog" && options.isActive(slot),
+      hydrate: (slot) => {
+        if (options.guard.isRecovering) this.#recovery ??= this.#crashLoopRecovery();
+        this.hydrate(slot);
+      },
+      isDraining: () => options.dispatcher.isDraining,
+      isDispatching: () => options.dispatcher.term !== null && !this.#isClusterHeld,
+      stalled: ({ run: { workflowName } }, waiting) => {
+        options.logger.warn({ workflowName, waiting, maxResidentRuns, maxResidentBytes }, STALLED);
       },
     });
     this.#hydration = new Hydration({
@@ -108,7 +123,7 @@ export class CachedRuns {
     return this.#executor(slot, registered);
   }
 
-  /** Hydrates a run, unless it is cached, is being hydrated, or has no definition. */
+  /** Hydrates a run at once, for a caller or a worker, unless it is cached, is being hydrated, or has no definition. */
   hydrate(slot: RunSlot): void {
     if (!slot.progress.isEvicted || this.#stopped) return;
     if (this.definitionOf(slot) === undefined) return;
@@ -116,44 +131,38 @@ export class CachedRuns {
     else this.#recovery.add(slot);
   }
 
-  /** Like `hydrate`, for any number of runs: they are replayed in order, a few at a time, so that eviction keeps up. */
-  hydrateSoon(slot: RunSlot): void {
-    if (!slot.progress.isEvicted || this.definitionOf(slot) === undefined) return;
+  /** Like `hydrate`, for any number of runs: each waits in a lane until the cache has room. */
+  hydrateSoon(slot: RunSlot, lane: LaneKey = slot.run.workflowName): void {
+    if (!slot.progress.isEvicted || this.#stopped || this.definitionOf(slot) === undefined) return;
     slot.progress.becomeBacklog();
-    this.#toReplay.add(slot);
-    this.replayNext();
+    slot.releaseRunId();
+    if (typeof lane !== "string" || !slot.isWoken) this.#woken.add(slot, lane);
+    slot.isWoken ||= typeof lane === "string";
+    this.#woken.next();
   }
 
   /**
-   * Called just before this node starts to dispatch steps: hydrates the backlog, oldest first. Cached runs whose steps would overtake it
-   * are evicted and take their turn.
+   * Called just before this node starts to dispatch steps: queues the backlog, oldest first. Cached runs whose steps would overtake it
+   * are evicted and take their turn. The caller then calls `replayNext`.
    */
-  replayBacklog(slots: Iterable<RunSlot>): void {
-    this.#toReplay = new Fifo();
+  queueBacklog(slots: Iterable<RunSlot>, isClusterHeld: boolean): void {
+    this.#isClusterHeld = isClusterHeld;
+    this.#woken.clear(BACKLOG);
+    let hasBacklog = false;
     for (const slot of slots) {
-      if (this.#toReplay.size > 0 && this.#mayEvict(slot) && !this.#isAnchored(slot)) {
+      if (hasBacklog && this.#mayEvict(slot) && !this.#isAnchored(slot)) {
         this.#eviction.left(slot);
         this.#evict(slot);
       }
-      if (slot.progress.state === "backlog") this.#toReplay.add(slot);
+      if (slot.progress.state !== "backlog") continue;
+      hasBacklog = true;
+      this.#woken.add(slot, BACKLOG);
     }
-    this.replayNext();
   }
 
-  /** Continues with the runs of `hydrateSoon`, except during a drain: their steps would be held, which keeps them in memory. */
+  /** Continues with the runs that wait to be hydrated. */
   replayNext(): void {
-    while (this.#replays < REPLAYS_MAX && !this.#stopped && !this.#options.dispatcher.isDraining) {
-      const slot = this.#toReplay.take();
-      if (slot === undefined) return;
-      if (slot.progress.state !== "backlog" || !this.#options.isActive(slot)) continue;
-      this.hydrate(slot);
-      if (slot.isSettled()) continue;
-      this.#replays += 1;
-      slot.whenSettled(() => {
-        this.#replays -= 1;
-        this.replayNext();
-      });
-    }
+    this.#woken.next();
   }
 
   /** Retries a run that is blocked on this node, from the beginning of its history. */
@@ -196,6 +205,7 @@ export class CachedRuns {
       return;
     }
     slot.buffered = [];
+    this.#eviction.entered(slot);
     progress.becomeHydrating(run, dispatcher.term !== null);
     const through = run.lastSeq;
     const isRequested = (): boolean => !this.#stopped && this.#options.isActive(slot);
@@ -220,7 +230,9 @@ export class CachedRuns {
       executor.append(event);
     } else {
       progress.woken(run, event);
-      this.hydrate(slot);
+      // The caller of an update waits for the function.
+      if (event.command.type === "Update") this.hydrate(slot);
+      else this.hydrateSoon(slot);
     }
   }
 
@@ -249,6 +261,8 @@ export class CachedRuns {
   ended(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
     this.#eviction.left(slot);
+    this.#woken.left(slot);
+    this.#woken.next();
   }
 
   /** Called when the state is replaced: drops all executors, whatever they are doing, and all queued history reads. */
@@ -256,9 +270,10 @@ export class CachedRuns {
     const { dispatcher } = this.#options;
     invariant(dispatcher.term === null, "the state was replaced under a leader");
     this.#hydration.clear();
-    this.#toReplay = new Fifo();
+    this.#woken.clear();
     for (const slot of slots) {
       this.#eviction.left(slot);
+      this.#woken.left(slot);
       dropExecutor(slot);
       slot.progress.becomeDropped(null);
     }
@@ -268,6 +283,7 @@ export class CachedRuns {
   async close(): Promise<void> {
     this.#stopped = true;
     this.#eviction.stop();
+    this.#woken.clear();
     await this.#hydration.close();
   }
 
@@ -301,6 +317,7 @@ export class CachedRuns {
   #evict(slot: RunSlot): void {
     const { run, executor } = slot;
     if (executor === null) return;
+    this.#woken.left(slot);
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
     const seq = run.pauseSeq ?? run.lastSeq;
@@ -353,7 +370,6 @@ export class Hydration {
   readonly #concurrencyMax: number;
   readonly #keyedEventsMax: number;
   readonly #tasks: TaskGroup;
-  /** May hold a hundred thousand requests when that many timers fire together. */
   #waiting = new Fifo<HydrationRequest>();
   #reading = 0;
   #keyedReads = 0;

@@ -31,6 +31,8 @@ export interface EvictionOptions {
   readonly maxResidentBytes: number;
   readonly isAnchored: (slot: RunSlot) => boolean;
   readonly evict: (slot: RunSlot) => void;
+  /** Called after each attempt to get within the limits. */
+  readonly trimmed: () => void;
 }
 
 /** Sweeps per `idleEvictionMs`, so an idle run is evicted at most a quarter of that late. */
@@ -52,6 +54,8 @@ export class Eviction {
   readonly #sweepMs: number;
   #bytes = 0;
   #sweeps = 0;
+  /** Number of turns and new runs since the last `trimSoon`. */
+  #activity = 0;
   #trimAfterMs = TRIM_AFTER_MS;
   #sweepTimer: TimerHandle | null = null;
   #trimTimer: TimerHandle | null = null;
@@ -67,7 +71,18 @@ export class Eviction {
     return this.#cached.size;
   }
 
-  /** Records that a run has entered the cache. */
+  /** True while a limit is exceeded. A trim is then pending. */
+  get isFull(): boolean {
+    return !this.#isWithin(1);
+  }
+
+  /** Returns the larger of a run's shares of the two limits, in millionths. */
+  sharePpmOf({ run }: RunSlot): number {
+    const { maxResidentRuns, maxResidentBytes } = this.#options;
+    return Math.ceil(1e6 * Math.max(1 / maxResidentRuns, run.historyBytes / maxResidentBytes));
+  }
+
+  /** Records that a run has entered the cache, or that its history is being read. */
   entered(slot: RunSlot): void {
     if (this.#stopped) return;
     this.#cached.add(slot);
@@ -80,6 +95,7 @@ export class Eviction {
   /** Records activity of a run, and its history size. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
+    this.#activity += 1;
     const { cachedBytes, run } = slot;
     if (cachedBytes === null || cachedBytes === run.historyBytes) return;
     this.#bytes += run.historyBytes - cachedBytes;
@@ -92,6 +108,15 @@ export class Eviction {
     this.#cached.delete(slot);
     this.#bytes -= slot.cachedBytes ?? 0;
     slot.cachedBytes = null;
+  }
+
+  /** Brings the pending trim forward for a run that waits, if enough has happened to pay for a check of all runs. */
+  trimSoon(): void {
+    if (this.#trimTimer === null || this.#activity * 4 < this.#cached.size) return;
+    this.#options.scheduler.clearTimeout(this.#trimTimer);
+    this.#trimTimer = null;
+    this.#activity = 0;
+    this.#armTrim(0);
   }
 
   /** Stops evicting. Idempotent. */
@@ -113,7 +138,7 @@ export class Eviction {
     }, this.#sweepMs);
   }
 
-  #armTrim(): void {
+  #armTrim(delayMs = this.#trimAfterMs): void {
     if (this.#trimTimer !== null || this.#stopped || this.#isWithin(1)) return;
     this.#trimTimer = this.#options.scheduler.setTimeout(() => {
       this.#trimTimer = null;
@@ -127,7 +152,8 @@ export class Eviction {
       const busyMs = isEnough() ? 0 : Math.ceil(this.#cached.size * TRIM_AFTER_MS_PER_RUN);
       this.#trimAfterMs = Math.max(TRIM_AFTER_MS, busyMs);
       this.#armTrim();
-    }, this.#trimAfterMs);
+      this.#options.trimmed();
+    }, delayMs);
   }
 
   #isWithinRunLimit(part: number): boolean {

@@ -32,6 +32,8 @@ export class RunSlot {
   buffered: RunEvent[] | null = null;
   /** True while the run is queued to be recovered one at a time. */
   isRecovering = false;
+  /** True while the run is in its workflow's lane of the WakeQueue. */
+  isWoken = false;
   /** On the leader: the first of the steps that kept waiting for a worker when the run was evicted. */
   evictedSteps: EvictedStep | null = null;
   /** Number of its step functions that are still running here, including aborted ones. */
