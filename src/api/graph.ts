@@ -304,6 +304,8 @@ export interface GraphStatus<State> {
   readonly pauseReason: string | null;
   /** The state after the last execution. */
   readonly state: State;
+  /** Set if `state` lacks its largest keys, because it does not fit into a value: the first 20 of them. */
+  readonly omittedKeys?: readonly string[] | undefined;
   /** Successful executions, in order. If a long run has continued as new, only those since then. */
   readonly executed: readonly GraphExecution[];
   /** Names of the running nodes, at most 100. `counts` has the total. */

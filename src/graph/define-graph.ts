@@ -7,11 +7,11 @@ import { checkSchema, type StandardSchemaV1, withValidated } from "../api/standa
 import { GRAPH_SIGNALS, GRAPH_VENDOR } from "../model/base/names.ts";
 import { buildPlan, type GraphPlan } from "./graph-plan.ts";
 import { isPlain } from "./graph-state.ts";
-import type { Renewal } from "./interpreter.ts";
 import { Interpreter } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import { type NextItem, nextItems } from "./outcome.ts";
 import { refuse } from "./refuse.ts";
+import type { Renewal } from "./renewal.ts";
 
 /** The validated input of a graph run, as stored in the log. */
 export interface CheckedInput {

@@ -5,6 +5,7 @@ import type { Item } from "./graph-items.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import type { NextItem } from "./outcome.ts";
+import { sizeOf, stateWithin } from "./state-size.ts";
 
 /** Names of the queries that a graph run answers. */
 export const QUERIES = {
@@ -29,6 +30,7 @@ type NodeCounts = Record<Group | "done", number>;
 /** The result of the status query. */
 export interface GraphReport {
   readonly state: unknown;
+  readonly omittedKeys?: readonly string[];
   /** Number of successful executions. */
   readonly executed: number;
   readonly counts: GraphStatus<unknown>["counts"];
@@ -51,13 +53,15 @@ interface Reported {
   readonly started: readonly NextItem[];
   /** Maximum size of a response. */
   readonly payloadBytesMax: number;
+  /** Keys of the state that an earlier run has left out. */
+  readonly omittedKeys: readonly string[];
 }
 
 /** Registers the graph's query handlers. */
 export function answerFor(ctx: GraphRunContext, run: Reported): void {
   // The caller says whether the run has ended: a function never sees its termination or timeout.
   ctx.onQuery<string, boolean | undefined>(QUERIES.status, (hasEnded) =>
-    reportOf(run, hasEnded === true),
+    fitted(reportOf(run, hasEnded === true), run),
   );
   ctx.onQuery<string, number>(QUERIES.executed, (from) => pageOf(run, from));
   ctx.onQuery(QUERIES.drawing, () => drawingOf(run.edges));
@@ -67,6 +71,15 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
       .slice(from, from + PAGE)
       .map(({ nodeName, config }) => [nodeName, config === undefined ? "" : configText(config)]),
   );
+}
+
+/** Leaves out the largest keys of the state if the report would not fit into a response. */
+function fitted(report: GraphReport, { payloadBytesMax, omittedKeys }: Reported): GraphReport {
+  const whole = omittedKeys.length === 0 ? report : { ...report, omittedKeys };
+  if (sizeOf(whole) <= payloadBytesMax) return whole;
+  // Half, because the encoding of a value depends on what surrounds it.
+  const part = stateWithin(report.state, (payloadBytesMax - sizeOf({ ...whole, state: null })) / 2);
+  return { ...report, state: part.state, omittedKeys: [...omittedKeys, ...part.omittedKeys] };
 }
 
 /** Returns as many executions as fit into one response, at least one if there is any. */

@@ -9,11 +9,10 @@
 import { createHash } from "node:crypto";
 import type { StepContext, StepOptions } from "../api/context.ts";
 import type { GraphNodeEvent } from "../api/events.ts";
-import type { GraphConflict, GraphExecution } from "../api/graph.ts";
+import type { GraphExecution } from "../api/graph.ts";
 import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
 import { nameProblem } from "../model/base/names.ts";
 import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
-import type { Failure } from "../model/commands/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import type { Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
@@ -30,6 +29,14 @@ import {
   type Outcome,
   parseOutcome,
 } from "./outcome.ts";
+import {
+  CARRIED_ERRORS_MAX,
+  historyStatusOf,
+  RETRY_RATIO,
+  type Renewal,
+  UNDO_RATIO,
+} from "./renewal.ts";
+import { assertFits, SizeWatch, sizeOf, stateWithin } from "./state-size.ts";
 
 /** The input of a run, apart from its first nodes. */
 interface GraphRunStart {
@@ -41,6 +48,8 @@ interface GraphRunStart {
 }
 
 const DISCARDABLE: ReadonlySet<Item["state"]> = new Set(["delayed", "ready", "dead"]);
+/** The lowest `payloadBytesMax`. Replays depend on this number. */
+const PAYLOAD_BYTES_MIN = 1024;
 /** A `canStart` that throws would throw again, and has no effect to wait for. */
 const GATE_OPTIONS: StepOptions = { retry: { maximumAttempts: 1 }, cancellation: "try" };
 
@@ -75,8 +84,9 @@ export class Interpreter {
   #age: number;
   /** True when no node is running and the run is about to continue as new. */
   #isRenewing = false;
-  /** True if the input for the next run is too large. This run then continues as long as it can. */
-  #isTooLarge = false;
+  /** Share of the history limit below which it does not try that, because the input for the next run was too large. */
+  #renewsFrom = 0;
+  readonly #size: SizeWatch;
   #failure: { readonly error: unknown } | null = null;
   /** True while `#advance` is on the stack; its loop picks up new items. */
   #isAdvancing = false;
@@ -93,6 +103,7 @@ export class Interpreter {
       rules: this.#support.rules,
       conflicts: renewal?.conflicts,
     });
+    this.#size = new SizeWatch(this.#support.payloadBytesMax);
     this.#joins = new Joins(plan.joins, renewal?.joined);
     this.#keys = new Set(renewal?.keys);
     this.#counts = new Map(renewal?.counts);
@@ -125,12 +136,14 @@ export class Interpreter {
       executed: this.#executed,
       started: this.#started,
       payloadBytesMax: this.#support.payloadBytesMax,
+      omittedKeys: this.#start.renewal?.omittedKeys ?? [],
     });
     if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
     for (const next of first) this.#add(next, null);
     this.#advance();
     try {
       await this.#untilOver();
+      if (this.#failure === null && this.#needsSizeCheck()) await this.#checkResult();
       if (this.#failure === null) return this.#state.value;
       const { error } = this.#failure;
       await (this.#support.rules.waitsForCleanUp
@@ -139,6 +152,22 @@ export class Interpreter {
       throw error;
     } finally {
       this.#support.close();
+    }
+  }
+
+  /** Returns true if the graph would have to be undone should its state not fit into the result. */
+  #needsSizeCheck(): boolean {
+    if (!this.#support.rules.undoesLargeGraphs || this.#done.length === 0) return false;
+    return sizeOf(this.#state.value) > PAYLOAD_BYTES_MIN;
+  }
+
+  /** Fails the graph if its state does not fit. The leader decides, because the limit may differ between cluster nodes and restarts. */
+  async #checkResult(): Promise<void> {
+    try {
+      await this.#support.check(() => assertFits(this.#state.value, this.#support.payloadBytesMax));
+      this.#ctx.abortSignal.throwIfAborted();
+    } catch (error) {
+      this.#failure = { error };
     }
   }
 
@@ -155,7 +184,6 @@ export class Interpreter {
         if (!this.#isRenewing) continue;
         continued = this.#renew(this.#done);
         this.#isRenewing = false;
-        this.#isTooLarge = continued === null;
         if (continued === null) this.#advance();
       } while (continued === null && !isOver());
     } catch (error) {
@@ -192,7 +220,10 @@ export class Interpreter {
           cause: failureOf(cause),
           errors: errors.slice(0, CARRIED_ERRORS_MAX).map((error) => failureOf(error)),
         };
-        const continued = this.#renew(this.#done.slice(0, remaining), undoing);
+        const done = this.#done.slice(0, remaining);
+        let continued = this.#renew(done, undoing);
+        // The compensations need no state.
+        if (this.#support.rules.undoesLargeGraphs) continued ??= this.#renew(done, undoing, true);
         if (continued !== null) throw continued;
         // Each try encodes the whole input.
         renewsBelow = remaining * 0.9;
@@ -218,11 +249,16 @@ export class Interpreter {
   }
 
   /** Continues the graph as a new run, and returns the error that ends this one; null if the input would be too large. */
-  #renew(done: readonly Done[], undoing?: Renewal["undoing"]): Error | null {
-    const { metadata, keepsDeadLetters } = this.#start;
+  #renew(done: readonly Done[], undoing?: Renewal["undoing"], isReduced = false): Error | null {
+    const { metadata, keepsDeadLetters, renewal: last } = this.#start;
+    const { state, omittedKeys } = isReduced
+      ? stateWithin(this.#state.value, this.#support.payloadBytesMax / 8)
+      : { state: this.#state.value, omittedKeys: [] };
+    const omitted = [...(last?.omittedKeys ?? []), ...omittedKeys];
     const renewal: Renewal = {
-      items: [...this.#items.values()],
-      keys: this.#keys,
+      ...(omitted.length > 0 && { omittedKeys: omitted }),
+      items: [...this.#items.values()].filter(({ error }) => !isReduced || error !== null),
+      keys: isReduced ? new Set() : this.#keys,
       counts: this.#counts,
       joined: this.#joins.ended,
       done: done.map(({ nodeName, config, data }) => ({ nodeName, config, data })),
@@ -231,24 +267,28 @@ export class Interpreter {
       started: this.#startedCount,
       age: this.#age,
       hasChildren:
-        this.#start.renewal?.hasChildren === true ||
+        last?.hasChildren === true ||
         (this.#support.rules.carriesGraphChildren && this.#support.hasChildren),
       undoing,
     };
-    const input = { format: 1, state: this.#state.value, first: [], metadata, keepsDeadLetters };
+    const input = { format: 1, state, first: [], metadata, keepsDeadLetters };
     try {
       const continued = this.#support.renew({ ...input, renewal });
       for (const gate of this.#gates.values()) gate.abort();
       return continued;
     } catch (error) {
       this.#ctx.logger.warn({ err: error }, "the graph cannot continue as new");
+      const { historyRatio, rules } = this.#support;
+      this.#renewsFrom = rules.undoesLargeGraphs ? historyRatio + RETRY_RATIO : Infinity;
+      if (rules.undoesLargeGraphs && historyRatio >= UNDO_RATIO && done.length > 0)
+        this.#failure ??= { error };
       return null;
     }
   }
 
   /** Returns true if no node may start because the history is too long. */
   #isBlockedByHistory(): boolean {
-    if (this.#isTooLarge || this.#items.size === 0) return false;
+    if (this.#support.historyRatio < this.#renewsFrom || this.#items.size === 0) return false;
     const status = historyStatusOf(this.#ctx.history);
     const isDue = status !== "fine" && this.#running === 0;
     this.#isRenewing = isDue && !this.#support.isCleaningUp;
@@ -441,7 +481,11 @@ export class Interpreter {
       this.#done.push({ node, nodeName, config, data, key: this.#stepKeys.get(item) });
     const { version } = this.#state;
     this.#state.apply(nodeName, outcome);
-    if (this.#state.version !== version) this.#support.checkHeld();
+    if (this.#state.version !== version) {
+      this.#support.checkHeld();
+      const err = this.#size.check(this.#state.value, outcome);
+      if (err !== null) this.#ctx.logger.warn({ id, err }, TOO_LARGE);
+    }
     const endedAt = this.#ctx.now();
     this.#executed.push(
       data === undefined
@@ -658,6 +702,9 @@ export class Interpreter {
   }
 }
 
+const TOO_LARGE =
+  "the state of a graph does not fit into a value; the graph fails unless it shrinks";
+
 /** The warning for a node written as `execute(state)`. Its parameters cannot show that: `execute(ctx)` is valid. */
 const CONTEXT_AS_STATE =
   "a graph node uses its context as the state; write run(state, config) or execute(ctx, state, config)";
@@ -715,50 +762,4 @@ async function undoByRules1(ctx: GraphRunContext, done: readonly Done[]): Promis
     },
     { shield: true },
   );
-}
-
-/** From this history length, a run continues as new as soon as none of its nodes is running. */
-const RENEWED_EVENTS = 5000;
-/** Maximum number of errors of compensations that the next run reports. */
-const CARRIED_ERRORS_MAX = 20;
-
-/** An execution that may have to be undone. */
-interface CarriedDone {
-  readonly nodeName: string;
-  readonly config: unknown;
-  readonly data: unknown;
-}
-
-/**
- * What a long graph carries into its next run besides the state: waiting nodes, dead letters, joins and counts. Ended nodes are not
- * carried over; their results are in the state.
- */
-export interface Renewal {
-  readonly items: readonly Item[];
-  readonly keys: ReadonlySet<string>;
-  /** Number of items created so far, by node name. */
-  readonly counts: ReadonlyMap<string, number>;
-  /** Nodes that have ended since each join last started. */
-  readonly joined: ReadonlyMap<string, ReadonlySet<string>>;
-  readonly done: readonly CarriedDone[];
-  readonly edges: Edges;
-  readonly conflicts: readonly GraphConflict[];
-  readonly started: number;
-  readonly age: number;
-  /** True if an earlier run had a child when it continued. */
-  readonly hasChildren?: boolean;
-  /** Set if the graph is being undone. `done` then has the compensations that are left. */
-  readonly undoing?: { readonly cause: Failure; readonly errors: readonly Failure[] } | undefined;
-}
-
-/** Classifies the history. `long`: continue as new when no node is running. `full`: also start no further node until then. */
-function historyStatusOf({
-  length,
-  continueAsNewSuggested,
-}: {
-  readonly length: number;
-  readonly continueAsNewSuggested: boolean;
-}): "fine" | "long" | "full" {
-  if (continueAsNewSuggested) return "full";
-  return length >= RENEWED_EVENTS ? "long" : "fine";
 }

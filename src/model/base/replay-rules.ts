@@ -66,6 +66,8 @@ const RULE_VERSIONS = {
   reportsUnhandled: 3,
   /** A fork retains the ids of the updates that its source has answered, so that they outlive the source. */
   inheritsUpdateIds: 3,
+  /** A graph that is too large to end or to continue as new is undone, and one that has shrunk again continues. */
+  undoesLargeGraphs: 3,
   /** A debounced start replaces the attributes with the input, which they describe. */
   debouncesAttributes: 3,
   /** A run that is about to continue as new still cancels its handlers, and handles messages while one of them sleeps. */

@@ -11,8 +11,9 @@ import type { Metadata } from "../../../api/description.ts";
 import type { GraphNodeEvents } from "../../../api/events.ts";
 import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
-import { INHERITED_CHILD_PREFIX } from "../../../model/commands/command.ts";
-import { isInstance } from "../../../model/failure.ts";
+import { INHERITED_CHILD_PREFIX, type Outcome } from "../../../model/commands/command.ts";
+import { failureOf, isInstance } from "../../../model/failure.ts";
+import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { RunExecutor } from "../executor.ts";
 import type { Operation } from "../operation.ts";
@@ -78,6 +79,14 @@ export class GraphSupport {
     return this.#executor.settings.payloadBytesMax;
   }
 
+  /** Share of its limit that the history has reached. */
+  get historyRatio(): number {
+    const { consumedThrough, historyBytes, call } = this.#executor;
+    const { historyEventsMax, historyBytesMax } = call.historyLimits;
+    const events = (consumedThrough + 1) / (historyEventsMax || Infinity);
+    return Math.max(events, historyBytes / (historyBytesMax || Infinity));
+  }
+
   /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;
@@ -109,6 +118,23 @@ export class GraphSupport {
     const work =
       isUndoable && this.#cleanUp !== null ? { ...plain, inSaga: "undoable" as const } : plain;
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
+  }
+
+  /** Has the leader call `check` and record its verdict, once in a run. Rejects with what it throws. Is not cancelled with the run. */
+  check(check: () => void): Promise<unknown> {
+    const decide = (): Outcome => {
+      try {
+        check();
+        return { type: "value", payload: encodePayload(undefined, { field: "", limitBytes: 100 }) };
+      } catch (error) {
+        return { type: "failure", failure: failureOf(error) };
+      }
+    };
+    const { operations, now: calledAt } = this.#executor;
+    const [name, scope] = ["raftwork:result", operations.root.unbound()];
+    const key = `${countedAs("condition", name)}#0`;
+    return this.#executor.create({ key, name, scope, work: { type: "verdict", decide }, calledAt })
+      .promise;
   }
 
   /** Key of the operation that was created last. */
