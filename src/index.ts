@@ -78,6 +78,7 @@ export type {
   RunSummary,
   ScheduleDescription,
   ScheduledRun,
+  UnconsumedSignal,
   UnhandledMessage,
 } from "./api/description.ts";
 /** Events of a runtime. */

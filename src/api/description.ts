@@ -132,7 +132,12 @@ export interface RunDescription extends RunSummary {
   readonly keptAfterFailure: readonly string[];
   /** The messages that it had accepted but not handled when it failed or timed out. Empty once it is forked or dismissed. */
   readonly unhandledMessages: readonly UnhandledMessage[];
+  /** The first 100 signals that a running or completed run has received, and that no wait or handler has consumed. */
+  readonly unconsumedSignals: readonly UnconsumedSignal[];
 }
+
+/** A signal that a run has not consumed. */
+export type UnconsumedSignal = Pick<UnhandledMessage, "name" | "index" | "time">;
 
 /** A signal or an update that a run has not handled. */
 export interface UnhandledMessage {

@@ -288,6 +288,7 @@ export class RemoteService implements api.WorkflowService {
       metadata: run.metadata ?? {},
       owedCompensations: run.owedCompensations ?? [],
       unhandledMessages: run.unhandledMessages ?? [],
+      unconsumedSignals: run.unconsumedSignals ?? [],
       keptAfterFailure: run.keptAfterFailure ?? [],
     };
   }

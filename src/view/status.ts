@@ -121,11 +121,16 @@ export function forkTexts(
 
 const NEW_ID = ", needs a new id if it is sent again";
 
-/** Returns a line for each compensation that a run owes and one for its unhandled messages, with what to do about it. */
+/** Returns a line for each compensation that a run owes and one for its unhandled messages, with what to do about it, or its unconsumed signals. */
 export function owedTexts(
   run: Pick<
     RunDescription,
-    "workflowId" | "runNumber" | "status" | "owedCompensations" | "unhandledMessages"
+    | "workflowId"
+    | "runNumber"
+    | "status"
+    | "owedCompensations"
+    | "unhandledMessages"
+    | "unconsumedSignals"
   >,
 ): string[] {
   // An older node sends none.
@@ -141,6 +146,9 @@ export function owedTexts(
     return `Owes the compensation ${operationName(key).name}. ${advice}`;
   });
   if (owed.length > lines.length) lines.push(`and ${owed.length - lines.length} more`);
+  const signals = (run.unconsumedSignals ?? []).map((one) => `${one.name} (event ${one.index})`);
+  if (signals.length > OWED_SHOWN_MAX) signals.splice(OWED_SHOWN_MAX, Infinity, "and more");
+  if (signals.length > 0) lines.push(`Signals that nothing has consumed: ${signals.join(", ")}`);
   const all = run.unhandledMessages ?? [];
   const shown = all
     .slice(0, OWED_SHOWN_MAX)

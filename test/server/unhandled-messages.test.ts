@@ -31,3 +31,12 @@ test("a failed run with unhandled messages is a cause of its own after the next 
   await served.post<BulkAnswer>("/bulk", { filter: { cause: found[0]?.id }, do: "dismiss" });
   await expect.poll(causes, EVENTUALLY).toEqual([]);
 });
+
+test("the page of a run names the signals that nothing has consumed", async () => {
+  await using served = await openServed([order]);
+  const run = await served.runtime.startWorkflow(order, true, { workflowId: "a" });
+  await run.signal("og");
+  expect(owedTexts((await served.get<RunAnswer>("/runs/a")).body)).toEqual([
+    "Signals that nothing has consumed: og (event 1)",
+  ]);
+});

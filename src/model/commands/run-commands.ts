@@ -118,6 +118,8 @@ export interface SeenHistory {
 export interface RunComplete extends RunRef, SeenHistory {
   readonly type: "RunComplete";
   readonly value: Uint8Array;
+  /** Seqs of the first signals that no wait or handler has consumed. Needs the rule `reportsUnhandled`. */
+  readonly unconsumed?: readonly number[] | undefined;
 }
 
 /** The function threw. */
@@ -263,12 +265,13 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   RunParked: tableForm(19, "RunParked", { ...REF_FIELDS, seq: uint64 }),
   RunComplete: commandForm(20, "runComplete", {
     message: raftwork.RunComplete,
-    toWire: ({ workflowId, runId, value, consumedThrough, allSeen }: RunComplete) => ({
+    toWire: ({ workflowId, runId, value, consumedThrough, allSeen, unconsumed }: RunComplete) => ({
       workflowId,
       runId,
       value,
       consumedThrough,
       allSeen: allSeen === true ? true : null,
+      unconsumed: unconsumed === undefined ? null : [...unconsumed],
     }),
     fromWire: runCompleteFromWire,
   }),
@@ -373,6 +376,9 @@ function runCompleteFromWire(wire: raftwork.RunComplete.$Properties): RunComplet
     value: bytes(wire.value, "RunComplete.value"),
     consumedThrough: uint64(wire.consumedThrough, "RunComplete.consumedThrough"),
     ...(flag(wire.allSeen, "RunComplete.allSeen") ? { allSeen: true } : null),
+    ...(wire.unconsumed?.length
+      ? { unconsumed: wire.unconsumed.map((seq) => uint64(seq, "RunComplete.unconsumed")) }
+      : null),
   };
 }
 

@@ -214,6 +214,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
       needsNewId: v.boolean(),
     }),
   ),
+  unconsumedSignals: v.array(v.object({ name: v.string(), index: v.number(), time: v.number() })),
   keptAfterFailure: v.array(v.string()),
   stack,
   parent: v.nullable(v.object(runName)),

@@ -22,6 +22,8 @@ export interface RunInspection {
   readonly blockingError: Error | null;
   /** Keys of the operations that it waits for, in order of creation. */
   readonly keys: readonly string[];
+  /** Seqs of the signals that it has received and not consumed. @defaultValue none */
+  readonly unconsumed?: readonly number[] | undefined;
 }
 
 interface RunStatusReaderOptions {
@@ -92,7 +94,13 @@ export class RunStatusReader {
       }
     }
     const blockingError = this.blockingError(run);
-    return { waitingFor: this.waitingFor(run), blockingError, keys: this.pendingKeys(run) };
+    const unconsumed = this.#slots.get(run)?.executor?.signals.unconsumed();
+    return {
+      waitingFor: this.waitingFor(run),
+      blockingError,
+      keys: this.pendingKeys(run),
+      unconsumed,
+    };
   }
 
   /** True if the function of an active run is not in this node's memory. */

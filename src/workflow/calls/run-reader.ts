@@ -7,6 +7,7 @@ import type {
   LookCounts,
   PendingOperation,
   RunSummary,
+  UnconsumedSignal,
   UnhandledMessage,
 } from "../../api/description.ts";
 import { historyEvent, originOfFork } from "../../api/history-view.ts";
@@ -183,6 +184,11 @@ export class RunReader {
     let start: Command | undefined;
     const unhandled = new Set(run.unhandled);
     const unhandledMessages: UnhandledMessage[] = [];
+    const end = run.status === "completed" ? this.lastCommand(run) : null;
+    const unconsumed = new Set(
+      end?.type === "RunComplete" ? end.unconsumed : inspection.unconsumed,
+    );
+    const unconsumedSignals: UnconsumedSignal[] = [];
     let lastStart: RunStart | undefined;
     for await (const events of this.#eventsOf(run, run.firstSeq)) {
       for (const event of events) {
@@ -198,6 +204,8 @@ export class RunReader {
             first?.type === "call" && first.outcome === "done" && first.runNumber === runNumber;
           unhandledMessages.push({ kind, name: command.name, index, time, needsNewId });
         }
+        if (command.type === "Signal" && unconsumed.has(event.seq))
+          unconsumedSignals.push({ name: command.name, index: event.seq, time: event.machineTime });
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
           noteVariable(variables, command.key, command.outcome.payload);
         }
@@ -221,6 +229,7 @@ export class RunReader {
       forkedTo: run.forkedTo ?? null,
       owedCompensations: run.owed ?? [],
       unhandledMessages,
+      unconsumedSignals,
       ...(isRunning && applyLoop.machine.hold !== null && { isHeld: true }),
       keptAfterFailure: undecidedKeys(initial?.forkedFrom?.inherited?.checks),
     };

@@ -90,6 +90,8 @@ interface Mailbox {
   readonly keeper?: Scope;
 }
 
+const UNCONSUMED_MAX = 100;
+
 /** The signals of one run on this node. */
 export class Signals {
   readonly #owner: SignalsOwner;
@@ -300,6 +302,15 @@ export class Signals {
   /** Returns the buffered signals and updates. */
   untaken(): ReceivedSignal[] {
     return Array.from(this.#boxes.values(), ({ buffered }) => buffered).flat();
+  }
+
+  /** Returns the seqs of the oldest buffered signals that have no handler. */
+  unconsumed(): number[] {
+    return [...this.#boxes.values()]
+      .filter(({ kind, handler }) => kind === "signal" && handler === null)
+      .flatMap(({ buffered }) => buffered.map(({ seq }) => seq))
+      .sort((one, other) => one - other)
+      .slice(0, UNCONSUMED_MAX);
   }
 
   /** Returns the size of the messages that wait for an exclusive handler; 0 bytes unless asked. */

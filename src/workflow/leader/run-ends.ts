@@ -106,6 +106,9 @@ export class RunEnds {
         command = { ...command, unhandled: [...unhandled, next] };
     }
     const leftovers = leftoversOf(executor);
+    const hasSignals = leftovers.signals.length > 0 && executor.call.rules.reportsUnhandled;
+    if (hasSignals && command.type === "RunComplete")
+      command = { ...command, unconsumed: executor.signals.unconsumed() };
     this.#owner.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
         if (outcome.type !== "committed") return;

@@ -385,6 +385,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       value: payload,
       consumedThrough: anyNumber,
       allSeen: fc.constant(true),
+      unconsumed: fc.array(anyNumber, { minLength: 1, maxLength: 3 }),
     },
     { requiredKeys: ["type", "workflowId", "runId", "value", "consumedThrough"] },
   ),
