@@ -367,29 +367,25 @@ describe("the crash-loop guard", () => {
   const MINUTE = 60_000;
   const run = { workflowId: 'a "quoted" id', runNumber: 3 };
 
-  test("becomes active after two unclean exits within a minute, and not after clean ones", () => {
-    const boots = (...starts: { at: number; clean: boolean }[]): boolean => {
-      let isRecovering = false;
-      for (const { at, clean } of starts) {
-        const book = new BootRecords(dataDir, at);
-        ({ isRecovering } = book);
-        if (clean) book.close();
-        else book.abandon();
-      }
-      const last = new BootRecords(dataDir, (starts.at(-1)?.at ?? 0) + 1000);
-      last.close();
-      return isRecovering;
-    };
-    expect(boots({ at: 0, clean: false }, { at: 1000, clean: false })).toBe(false);
-    expect(
-      boots({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2000, clean: true }),
-    ).toBe(true);
-    expect(
-      boots({ at: 0, clean: false }, { at: 1000, clean: false }, { at: 2 * MINUTE, clean: true }),
-    ).toBe(false);
-    expect(
-      boots({ at: 0, clean: false }, { at: 1000, clean: true }, { at: 2000, clean: true }),
-    ).toBe(false);
+  test.each([
+    { ends: ["crash"], isRecovering: false },
+    { ends: ["crash", "crash"], isRecovering: true },
+    { ends: ["late crash", "crash"], isRecovering: true },
+    { ends: ["crash", "late crash"], isRecovering: false },
+    { ends: ["crash", "close"], isRecovering: false },
+    { ends: ["close", "crash"], isRecovering: false },
+  ])("after $ends it is active: $isRecovering, however late the restarts", (one) => {
+    for (const [at, end] of one.ends.entries()) {
+      const book = new BootRecords(dataDir, at * 5 * MINUTE);
+      if (end === "late crash") book.survived();
+      if (end === "close") book.close();
+      else book.abandon();
+    }
+    const last = new BootRecords(dataDir, 20 * MINUTE);
+    expect(last.isRecovering).toBe(one.isRecovering);
+    last.survived();
+    expect(last.isRecovering).toBe(false);
+    last.close();
   });
 
   test("suspects the run that was being loaded at two consecutive unclean exits, until it is cleared", () => {

@@ -13,6 +13,7 @@ import {
   writeSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
+import { clearTimeout, setTimeout } from "node:timers";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { whileHeldSync } from "../../util/files.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -49,8 +50,7 @@ export class NodeGuard implements RunGuard {
   readonly #records: BootRecords;
   readonly #watch: TurnWatch;
   readonly #options: NodeGuardOptions;
-  /** End of the recovery period. A crash after this time says nothing about the runs that are loaded now. */
-  readonly #recoveringUntil = performance.now() + UNCLEAN_WITHIN_MS;
+  readonly #timer: NodeJS.Timeout;
 
   constructor(options: NodeGuardOptions) {
     this.#options = options;
@@ -58,6 +58,7 @@ export class NodeGuard implements RunGuard {
     this.#records = new BootRecords(resolve(options.dataDir), Date.now(), (error) => {
       logger.warn({ nodeId, err: error }, RECORDS_FAILED);
     });
+    this.#timer = setTimeout(() => this.#records.survived(), UNCLEAN_WITHIN_MS).unref();
     this.#watch = new TurnWatch({
       ...options,
       suspectsPath: this.#records.suspectsPath,
@@ -68,7 +69,7 @@ export class NodeGuard implements RunGuard {
     if (this.#records.isRecovering) {
       logger.warn(
         { nodeId },
-        "two unclean shutdowns within a minute; recovering runs one at a time",
+        "two unclean shutdowns in a row, the last within a minute of its start; recovering runs one at a time",
       );
     }
   }
@@ -79,7 +80,7 @@ export class NodeGuard implements RunGuard {
   }
 
   get isRecovering(): boolean {
-    return this.#records.isRecovering && performance.now() < this.#recoveringUntil;
+    return this.#records.isRecovering;
   }
 
   turnStarted(turns: WatchedTurns): void {
@@ -110,6 +111,7 @@ export class NodeGuard implements RunGuard {
 
   /** Records a clean shutdown. Idempotent. */
   async close(): Promise<void> {
+    clearTimeout(this.#timer);
     await this.#watch.close();
     this.#records.close();
   }
@@ -134,8 +136,10 @@ interface Suspect extends RunName {
 }
 
 interface BootRecord {
-  /** Wall clock in ms since 1970. */
+  /** Wall clock in ms since 1970. Only older versions read it. */
   readonly startedAt: number;
+  /** True until the process has lived for {@link UNCLEAN_WITHIN_MS}. The time until the next start may be a supervisor's delay. */
+  readonly isYoung: boolean;
   /** True if the previous process instance also ended uncleanly. */
   readonly afterUnclean: boolean;
   /** The run that was being hydrated. */
@@ -144,7 +148,7 @@ interface BootRecord {
   readonly accused: RunName | null;
 }
 
-/** Two unclean shutdowns within this time make the next start hydrate runs one at a time. */
+/** A second unclean shutdown in a row, within this time of the start, makes the next process hydrate runs one at a time for as long. */
 const UNCLEAN_WITHIN_MS = 60_000;
 /** The file is overwritten in place with a fixed length, which fits escaped ids of 256 bytes. */
 const BOOT_RECORD_BYTES = 2048;
@@ -157,8 +161,8 @@ const BOOT_RECORD_BYTES = 2048;
  * an I/O error (disk full, no file handle, no permission) never stops the node: it is reported, and the node continues with what it knows.
  */
 export class BootRecords {
-  /** True if the node has shut down uncleanly twice within a minute. */
-  readonly isRecovering: boolean;
+  /** True in the first minute after a crash loop. A later crash says nothing about the runs that are loaded then. */
+  isRecovering: boolean;
   readonly suspectsPath: string;
   readonly #bootRecordPath: string;
   readonly #onFailure: (error: unknown) => void;
@@ -183,16 +187,23 @@ export class BootRecords {
     // One crash during a run's hydration may be a coincidence, such as an external kill. After two in a row, blame the run.
     const isGuilty = hydrating !== null && isSame(hydrating, accused);
     if (isGuilty) this.#add({ ...hydrating, why: "uncleanEnd" });
-    const wasShort = previous !== null && Math.abs(nowMs - previous.startedAt) < UNCLEAN_WITHIN_MS;
-    this.isRecovering = wasShort && previous.afterUnclean;
+    this.isRecovering = previous?.isYoung === true && previous.afterUnclean;
     this.#record = {
       startedAt: nowMs,
+      isYoung: true,
       afterUnclean: previous !== null,
       hydrating: null,
       accused: isGuilty ? null : (hydrating ?? accused),
     };
     this.#file = this.#attempt(() => openSync(this.#bootRecordPath, "w"));
     this.#write(this.#record);
+  }
+
+  /** Records that the process has lived for {@link UNCLEAN_WITHIN_MS}. */
+  survived(): void {
+    this.isRecovering = false;
+    this.#record = { ...this.#record, isYoung: false };
+    if (!this.#isClosed) this.#write(this.#record);
   }
 
   /** Returns why a run is suspect; undefined if it is not. */
@@ -299,6 +310,7 @@ function readBootRecord(path: string): BootRecord | null {
   const startedAt = read?.["startedAt"];
   return {
     startedAt: typeof startedAt === "number" ? startedAt : 0,
+    isYoung: read?.["isYoung"] === true,
     afterUnclean: read?.["afterUnclean"] === true,
     hydrating: runOf(read?.["hydrating"]),
     accused: runOf(read?.["accused"]),
