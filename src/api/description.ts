@@ -27,7 +27,8 @@ export type RunStatus =
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `retrying`: a step has failed three or more times and is being retried.
- * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended.
+ * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended; or it is the run of a schedule that
+ *   cannot start its runs.
  * - `compensation`: it has ended and owes a compensation, and `failed` does not apply.
  * - `messages`: it has ended with `unhandledMessages`, and neither of those applies; or it refuses messages because its history is full.
  */

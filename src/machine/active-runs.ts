@@ -6,7 +6,11 @@
  * map of pending operations is allocated only when needed.
  */
 
-import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import {
+  SCHEDULE_BLOCKED_BY,
+  SCHEDULE_START_ERROR,
+  SCHEDULE_WORKFLOW,
+} from "../model/base/names.ts";
 import { START_KEY } from "../model/commands/command.ts";
 import {
   decodeQueueStarts,
@@ -412,6 +416,8 @@ export class TroubledRuns {
   readonly owing: Map<string, Debt> = new Map();
   /** Active runs that have refused a message, because their histories are full. */
   readonly full: Set<ActiveRun> = new Set();
+  /** Runs of schedules that cannot start their runs, each with the name of the error. */
+  readonly failingSchedules: Map<ActiveRun, string> = new Map();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
@@ -456,6 +462,9 @@ export class TroubledRuns {
     const blockedBy = attributes.find(({ name }) => name === SCHEDULE_BLOCKED_BY)?.value;
     if (typeof blockedBy === "string") this.#blockedSchedules.set(run, blockedBy);
     else this.#blockedSchedules.delete(run);
+    const error = attributes.find(({ name }) => name === SCHEDULE_START_ERROR)?.value;
+    if (typeof error === "string") this.failingSchedules.set(run, error);
+    else this.failingSchedules.delete(run);
   }
 
   /** Called when a run has ended. */
@@ -464,6 +473,7 @@ export class TroubledRuns {
     this.#exhausted.delete(run);
     if (this.full.size > 0) this.full.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
+    if (this.failingSchedules.size > 0) this.failingSchedules.delete(run);
   }
 }
 

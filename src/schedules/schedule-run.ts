@@ -19,6 +19,7 @@ import {
   SCHEDULE_BLOCKED_BY,
   SCHEDULE_FORK,
   SCHEDULE_RULES,
+  SCHEDULE_START_ERROR,
 } from "../model/base/names.ts";
 import type { ReplayRules } from "../model/base/replay-rules.ts";
 import type { ScheduledStart } from "../workflow/execution/context/other-runs.ts";
@@ -49,6 +50,7 @@ import {
   type SpecChange,
 } from "./schedule-spec.ts";
 import { firstUnstarted, type StartedTimes, startedThrough, withStarted } from "./started-times.ts";
+import { timingWarnings } from "./timing-warnings.ts";
 
 /** The context of a schedule's run. */
 export interface ScheduleContext
@@ -118,6 +120,9 @@ export class ScheduleRun {
   #plan: Plan | null = null;
   /** The blocking run that the attributes name; undefined while they do not mark the switch to rules 2. */
   #reported: string | null | undefined;
+  #reportsFailedStarts: boolean;
+  /** The start error that the attributes name; undefined if they have to be written. */
+  #reportedError: string | null | undefined = null;
   #isBacklogReported = false;
   /** True if the run that ended last was ended by the overlap policy. */
   #hasEndedLast = false;
@@ -131,7 +136,12 @@ export class ScheduleRun {
     this.#times = new DueTimes(
       state?.times ?? { known: [], knownThrough, busy: null, buffered: null },
     );
-    this.#startFailures = new StartFailures(state?.lastError ?? null);
+    this.#startFailures = new StartFailures(state?.lastError ?? null, (error) => {
+      const { workflowName } = this.#spec;
+      ctx.logger.warn({ scheduleId, workflowName, error }, "schedule cannot start its runs");
+    });
+    this.#reportsFailedStarts = ctx.replayRules.reportsFailedStarts;
+    if (this.#reportsFailedStarts && state?.lastError) this.#reportedError = undefined;
     this.#revision = state?.revision ?? 1;
     this.#pause = state?.pause ?? null;
     this.#backfills = state?.backfills ?? [];
@@ -163,8 +173,12 @@ export class ScheduleRun {
   #setHandlers(): void {
     const ctx = this.#ctx;
     ctx.onQuery("state", () => this.#state());
-    ctx.onSignal(SCHEDULE_RULES, () => {
+    ctx.onSignal(SCHEDULE_RULES, (_scoped, rules) => {
       this.#switchRules();
+      if (rules === null || this.#reportsFailedStarts) return;
+      this.#reportsFailedStarts = true;
+      this.#reportedError = undefined;
+      this.#hasChanged = true;
     });
     ctx.onSignal(SCHEDULE_FORK, (_scoped, { workflowId, isRunning }) => {
       const times = { time: ctx.now(), startedAt: ctx.now(), hasReplaced: false };
@@ -226,6 +240,9 @@ export class ScheduleRun {
   #set({ spec, revision }: SpecChange): boolean {
     this.#markChanged();
     if (revision !== null && revision !== this.#revision) return false;
+    for (const [fields, message] of timingWarnings(spec)) {
+      this.#ctx.logger.warn({ scheduleId: this.#scheduleId, ...fields }, message);
+    }
     if (isSameValue(spec, this.#spec)) return true;
     const now = this.#ctx.now();
     if (this.#progress !== null) {
@@ -398,11 +415,16 @@ export class ScheduleRun {
     return (this.#progress?.skipped?.count ?? 0) >= SKIPPED_REPORTED ? this.#blockedBy() : null;
   }
 
+  #errorToReport(): string | null {
+    return this.#reportsFailedStarts && this.#pause === null ? this.#startFailures.lasting : null;
+  }
+
   #isReportDue(): boolean {
+    if (this.#reportedError !== this.#errorToReport()) return true;
     return this.#progress !== null && this.#reported !== this.#blockerToReport();
   }
 
-  /** Writes the attributes from which every node learns the schedule's rules and the blocking run that needs attention. */
+  /** Writes the attributes from which every node learns the schedule's rules and what needs attention. */
   async #report(): Promise<void> {
     const blockedBy = this.#blockerToReport();
     const skipped = this.#progress?.skipped ?? null;
@@ -413,7 +435,12 @@ export class ScheduleRun {
       );
     }
     this.#reported = blockedBy;
-    await this.#ctx.setAttributes({ [SCHEDULE_RULES]: 2, [SCHEDULE_BLOCKED_BY]: blockedBy });
+    this.#reportedError = this.#errorToReport();
+    await this.#ctx.setAttributes({
+      [SCHEDULE_RULES]: this.#reportsFailedStarts ? 3 : 2,
+      [SCHEDULE_BLOCKED_BY]: blockedBy,
+      ...(this.#reportsFailedStarts && { [SCHEDULE_START_ERROR]: this.#reportedError }),
+    });
   }
 
   // ---- rules 1
@@ -645,16 +672,27 @@ const TEXT_MAX = 500;
 class StartFailures {
   /** Name and message of the last error; null when the last start succeeded. */
   lastError: string | null;
+  /** True once a time is given up, or its retries have outlasted a change of the leader. */
+  #isLasting: boolean;
+  readonly #warn: (error: string) => void;
   #retryAt = 0;
   #pauseMs = FIRST_PAUSE_MS;
 
-  constructor(lastError: string | null) {
+  constructor(lastError: string | null, warn: (error: string) => void) {
     this.lastError = lastError;
+    this.#isLasting = lastError !== null;
+    this.#warn = warn;
+  }
+
+  /** Name of the last error, if the failures last. Its message may contain values of the input. */
+  get lasting(): string | null {
+    return this.#isLasting ? (/^\w{1,100}/.exec(this.lastError ?? "")?.[0] ?? "Error") : null;
   }
 
   /** Resets the backoff after a successful start or a change of the schedule. */
   reset(): void {
     this.lastError = null;
+    this.#isLasting = false;
     this.#retryAt = 0;
     this.#pauseMs = FIRST_PAUSE_MS;
   }
@@ -671,7 +709,12 @@ class StartFailures {
     // The time has had its run.
     if (code === "ERR_WORKFLOW_ALREADY_STARTED") return true;
     this.lastError = `${name}: ${message}`.slice(0, TEXT_MAX);
-    if (typeof code !== "string" || !TRANSIENT_CODES.has(code)) return true;
+    const isFinal = typeof code !== "string" || !TRANSIENT_CODES.has(code);
+    if (!this.#isLasting && (isFinal || this.#pauseMs > LATE_MS)) {
+      this.#isLasting = true;
+      this.#warn(this.lastError);
+    }
+    if (isFinal) return true;
     this.#retryAt = now + this.#pauseMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
     return false;

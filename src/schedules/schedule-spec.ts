@@ -129,7 +129,7 @@ export interface SpecChange {
 
 /** Signals of a schedule's run. */
 export type ScheduleSignals = {
-  readonly [SCHEDULE_RULES]: SignalType<null>;
+  readonly [SCHEDULE_RULES]: SignalType<3 | null>;
   readonly [SCHEDULE_FORK]: SignalType<ScheduledFork>;
 };
 

@@ -33,7 +33,7 @@ export const scheduleWorkflow: WorkflowDefinition<
   {
     name: SCHEDULE_WORKFLOW,
     version: 1,
-    signals: { [SCHEDULE_RULES]: signal(), [SCHEDULE_FORK]: signal<ScheduledFork>() },
+    signals: { [SCHEDULE_RULES]: signal<3 | null>(), [SCHEDULE_FORK]: signal<ScheduledFork>() },
     queries: { state: query<() => ScheduleState>() },
     updates: {
       set: update<(change: SpecChange) => boolean>(),

@@ -1,5 +1,6 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
 import type { PendingOperation, RunDescription, RunSummary } from "../api/description.ts";
+import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { lengthText, timesText } from "./format.ts";
 import { operationName, rowName } from "./operation-name.ts";
 
@@ -19,7 +20,7 @@ export interface ShownOperation extends PendingOperation {
 /** The fields of a run that the sentence is built from. */
 export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
-    Partial<Pick<RunSummary, "needsLook" | "dismissal">> {
+    Partial<Pick<RunSummary, "needsLook" | "dismissal" | "workflowName">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly ShownOperation[];
   readonly approvals?: readonly { readonly toolName: string }[] | undefined;
@@ -77,6 +78,8 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
   switch (run.status) {
     case "running":
       if (run.needsLook === "schedule") {
+        if (run.workflowName === SCHEDULE_WORKFLOW)
+          return { mark: "look", text: "Cannot start its runs", cause };
         const { text } = runningOf(run, now);
         return { mark: "look", text: `${text}; blocking its schedule`, cause };
       }

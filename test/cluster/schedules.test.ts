@@ -49,7 +49,7 @@ describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
 
     await upgrade(at, "n3");
     await sleep(at, 3000);
-    expect((await at.wait(own.describe())).attributes).toEqual({ "raftwork:rules": 2 });
+    expect((await at.wait(own.describe())).attributes).toEqual({ "raftwork:rules": 3 });
     await at.wait(schedule.update({ every: "1h" }));
     const [open] = before.recentRuns;
     expect((await at.wait(schedule.describe())).recentRuns).toEqual([open]);

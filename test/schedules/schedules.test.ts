@@ -3,6 +3,7 @@
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 
 const MINUTE = 60_000;
 
@@ -102,6 +103,77 @@ test("a failed start is reported, and the schedule continues", async () => {
   await runtime.restart({ workflows: [report] });
   await runtime.sleep("1m");
   expect(await schedule.describe()).toMatchObject({ lastError: null, recentRuns: [{}] });
+});
+
+test.each([
+  { what: "is gone from the code", error: "WorkflowNotRegisteredError", isGone: true },
+  { what: "refuses the stored input", error: "ValidationError", isGone: false },
+])("a schedule whose workflow $what needs attention and warns once", async ({ error, isGone }) => {
+  const validate = () => ({ issues: [{ message: "closed" }] });
+  const strict = defineWorkflow(
+    { name: "report", version: 2, input: { "~standard": { ...REFUSES, validate } } },
+    async (_ctx, _input: string) => {},
+  );
+  const lines: LogLine[] = [];
+  const logger = recordingLogger(lines);
+  await using runtime = await TestRuntime.open({ workflows: [report], logger });
+  const schedule = await runtime.schedule(report, { scheduleId: "s", every: "1m", input: "0m" });
+  const workflows = isGone ? [] : [strict];
+  const reasons = async (): Promise<unknown[]> => {
+    await runtime.sleep(1000);
+    const { runs } = await runtime.listRuns({ needsLook: true });
+    expect((await runtime.countNeedsLook()).schedule).toBe(runs.length);
+    return runs.map(({ workflowId, needsLook, rootCause }) => [workflowId, needsLook, rootCause]);
+  };
+  const failing = [["schedule:s", "schedule", `Schedule "s" cannot start its runs: ${error}`]];
+  await runtime.restart({ workflows });
+  await runtime.sleep("3.5m");
+  expect(await reasons()).toEqual(failing);
+  await runtime.restart({ workflows });
+  expect(await reasons()).toEqual(failing);
+  expect(lines.filter(({ message }) => message === "schedule cannot start its runs")).toMatchObject(
+    [{ level: "warn", fields: { scheduleId: "s", error: expect.stringContaining(error) } }],
+  );
+  await schedule.pause();
+  expect(await reasons()).toEqual([]);
+  await schedule.resume();
+  expect(await reasons()).toEqual(failing);
+  await runtime.restart({ workflows: [report] });
+  await runtime.sleep("2m");
+  expect(await reasons()).toEqual([]);
+});
+
+test.each([
+  { timing: { cron: "0 12 * * ? *" }, use: "0 12 * * *", first: "2026-01-01T12:00" },
+  { timing: { cron: "0 12 ? * 2 *" }, use: "0 12 * * 1", first: "2026-01-05T12:00" },
+  { timing: { cron: "0 9 */1 * 3" }, use: "0 9 */1 * +3", first: "2026-01-07T09:00" },
+  { timing: { cron: "0 9 2-9 * */3" }, use: "0 9 2-9 * +*/3", first: "2026-01-03T09:00" },
+  {
+    timing: { cron: "0 9 * * *", timeZone: "BST" },
+    use: "Europe/London",
+    first: "2026-01-01T09:00",
+  },
+])("$timing is accepted, with a warning to use $use", async ({ timing, use, first }) => {
+  const lines: LogLine[] = [];
+  const logger = recordingLogger(lines);
+  await using runtime = await TestRuntime.open({ workflows: [report], logger });
+  const schedule = await runtime.schedule(report, { scheduleId: "s", input: "0m", ...timing });
+  await schedule.update("timeZone" in timing ? { timeZone: use } : { cron: use });
+  expect((await schedule.describe()).nextTimes[0]).toBe(Date.parse(`${first}Z`));
+  expect(lines.filter(({ level }) => level === "warn")).toMatchObject([
+    { fields: { scheduleId: "s", use } },
+  ]);
+});
+
+test("expressions and zones with one meaning get no warning", async () => {
+  const lines: LogLine[] = [];
+  const logger = recordingLogger(lines);
+  await using runtime = await TestRuntime.open({ workflows: [report], logger });
+  const cron = ["0 0 12 * * ?", "0 0 12 ? * MON", "0 0 1 * MON", "0 0 */2 * *", "@daily"];
+  for (const timeZone of ["UTC", "GMT", "CET", "Asia/Dhaka"]) {
+    await runtime.schedule(report, { scheduleId: "s", input: "0m", cron, timeZone });
+  }
+  expect(lines.filter(({ level }) => level === "warn")).toEqual([]);
 });
 
 const REFUSES = { version: 1, vendor: "test" } as const;

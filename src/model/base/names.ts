@@ -34,12 +34,14 @@ export function isBuiltIn(workflowName: string): boolean {
 
 /** Prefix of the workflow ids of schedule runs. */
 export const SCHEDULE_RUN_PREFIX = "schedule:";
-/** Name of the signal that switches a schedule to rules 2, and of the attribute that its run has afterwards. */
+/** Name of the signal that switches a schedule to rules 2, or with the payload 3 to reporting failed starts too, and of the attribute that its run has afterwards. */
 export const SCHEDULE_RULES = "raftwork:rules";
 /** The signal by which apply reports to a schedule that a fork of one of its runs has started or ended. */
 export const SCHEDULE_FORK = "raftwork:fork";
 /** Attribute of a schedule's run: the workflow id of the run for which it keeps skipping times. */
 export const SCHEDULE_BLOCKED_BY = "raftwork:blockedBy";
+/** Attribute of a schedule's run: the name of the error for which it cannot start runs. */
+export const SCHEDULE_START_ERROR = "raftwork:startError";
 
 const INVALID = /[\p{Cc}\p{Surrogate}]/u;
 

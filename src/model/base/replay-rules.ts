@@ -76,6 +76,8 @@ const RULE_VERSIONS = {
   keepsEarlierShields: 3,
   /** A timer accepts a duration such as "3 days". Older runs decide that with a marker, because one may have caught the refusal. */
   acceptsLongDurations: 3,
+  /** A schedule that cannot start its runs says so in an attribute. Older runs are switched to that by a signal. */
+  reportsFailedStarts: 3,
 } as const;
 
 /** The rules of one version, by name. */

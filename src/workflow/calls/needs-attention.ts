@@ -33,7 +33,7 @@ export class NeedsAttention {
   readonly #options: NeedsAttentionOptions;
   /** Definitions in use that no node has registered, in the format of `definitionOf`. */
   readonly #missing: ReadonlySet<string>;
-  /** Runs that block a schedule, with its id. */
+  /** Runs that block a schedule, and those of schedules that cannot start runs, each with its root cause. */
   readonly #blocking = new Map<ActiveRun, string>();
 
   constructor(options: NeedsAttentionOptions) {
@@ -41,8 +41,11 @@ export class NeedsAttention {
     this.#missing = missingDefinitions(options);
     for (const [schedule, workflowId] of options.machine.troubled.blockedSchedules) {
       const run = options.machine.activeRun(workflowId);
-      const scheduleId = schedule.workflowId.slice(SCHEDULE_RUN_PREFIX.length);
-      if (run !== undefined) this.#blocking.set(run, scheduleId);
+      if (run !== undefined)
+        this.#blocking.set(run, `${nameOf(schedule)} is skipping runs until this run ends`);
+    }
+    for (const [schedule, error] of options.machine.troubled.failingSchedules) {
+      this.#blocking.set(schedule, `${nameOf(schedule)} cannot start its runs: ${error}`);
     }
   }
 
@@ -87,8 +90,7 @@ export class NeedsAttention {
         : "It has ended without handling messages that it had accepted";
     if (reason === "schedule") {
       const active = this.#options.machine.activeRun(run.workflowId);
-      const scheduleId = JSON.stringify(active && this.#blocking.get(active));
-      return `Schedule ${scheduleId} is skipping runs until this run ends`;
+      return (active && this.#blocking.get(active)) ?? null;
     }
     const last = this.#options.lastCommand(run);
     return last.type === "RunFail" ? textOf(last.failure) : null;
@@ -205,6 +207,10 @@ function missingDefinitions({ machine, runStatus }: NeedsAttentionOptions): Read
       .filter((workflow) => !published.some((workflows) => isPublished(workflows, workflow)))
       .map(({ name, version }) => `${version} ${name}`),
   );
+}
+
+function nameOf(schedule: ActiveRun): string {
+  return `Schedule ${JSON.stringify(schedule.workflowId.slice(SCHEDULE_RUN_PREFIX.length))}`;
 }
 
 function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {

@@ -186,8 +186,8 @@ interface ScheduleUpgradesOptions {
 /** The upgrades of one group's schedules. */
 class ScheduleUpgrades {
   readonly #options: ScheduleUpgradesOptions;
-  /** The term in which all active runs were checked. */
-  #checkedTerm: number | null = null;
+  /** The term and the rules for which all active runs were checked. */
+  #checked = "";
 
   constructor(options: ScheduleUpgradesOptions) {
     this.#options = options;
@@ -196,8 +196,10 @@ class ScheduleUpgrades {
   /** Checks all schedules, once in a term. Called when this node starts to lead, and when the members' level may have risen. */
   check(): void {
     const term = this.#options.term();
-    if (term === null || term === this.#checkedTerm || !this.#isKnownToAll()) return;
-    this.#checkedTerm = term;
+    if (term === null) return;
+    const checked = `${term} ${this.#rulesOfAll()}`;
+    if (checked === this.#checked) return;
+    this.#checked = checked;
     const machine = this.#options.machine();
     if (![...machine.workflowsInUse()].some(({ name }) => name === SCHEDULE_WORKFLOW)) return;
     for (const run of machine.activeRuns()) this.runStarted(run);
@@ -208,25 +210,30 @@ class ScheduleUpgrades {
     if (run.workflowName !== SCHEDULE_WORKFLOW) return;
     const { state, proposals, ids } = this.#options;
     const term = this.#options.term();
-    if (term === null || !this.#isKnownToAll()) return;
-    if (attributesOf(state, run).some(({ name }) => name === SCHEDULE_RULES)) return;
-    if (rulesOf(readStart(state, run).rules).plansSchedule) return;
+    const rules = this.#rulesOfAll();
+    if (term === null || rules === null) return;
+    const marked = attributesOf(state, run).find(({ name }) => name === SCHEDULE_RULES)?.value;
+    if (marked === rules || marked === 3) return;
+    const own = rulesOf(readStart(state, run).rules);
+    if (rules === 2 ? own.plansSchedule : own.reportsFailedStarts) return;
     const command = encodeCommand({
       type: "Signal",
       workflowId: run.workflowId,
       runNumber: run.runNumber,
       requestId: ids.id16(),
       name: SCHEDULE_RULES,
-      payload: encodePayload(null, { field: "signal", limitBytes: Infinity }),
+      payload: encodePayload(rules === 2 ? null : rules, { field: "signal", limitBytes: Infinity }),
       historyEventsMax: 0,
       historyBytesMax: 0,
     });
     proposals.propose({ command, term, source: "engine", owner: NO_OWNER });
   }
 
-  #isKnownToAll(): boolean {
+  /** The newest rules of schedules that all members know; null for the first. */
+  #rulesOfAll(): 2 | 3 | null {
     const { machine, proposals } = this.#options;
-    if (proposals.knownLevel < LEVELS.schedulePlans) return false;
-    return levelOfAll(machine().members().members) >= LEVELS.schedulePlans;
+    const level = Math.min(proposals.knownLevel, levelOfAll(machine().members().members));
+    if (level >= LEVELS.rules3) return 3;
+    return level >= LEVELS.schedulePlans ? 2 : null;
   }
 }
