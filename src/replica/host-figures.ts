@@ -1,4 +1,5 @@
 /** Metrics of a log host, as plain values that can be sent to another thread. */
+import type { CertificateExpiry } from "../transport/certificate-expiry.ts";
 import type { Spread } from "../util/distribution.ts";
 
 /** Snapshots since the node was opened. */
@@ -30,4 +31,6 @@ export interface ReplicaFigures {
 export interface HostFigures extends ReplicaFigures {
   /** Durations of the log flushes. */
   readonly flushes: Spread;
+  /** The certificates of `cluster.tls` that are in use. */
+  readonly certificates?: readonly CertificateExpiry[] | undefined;
 }

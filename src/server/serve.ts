@@ -1,5 +1,6 @@
 /** `serve()` opens the HTTP server of a node (the API and the page) and manages its listening port. */
 
+import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -8,6 +9,7 @@ import { createAdaptorServer, getRequestListener, type ServerType } from "@hono/
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, ListenFailedError } from "../errors/index.ts";
 import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
+import { ExpiryWatch } from "../transport/certificate-expiry.ts";
 import { detached } from "../util/async-context.ts";
 import { Access, type RequestBindings } from "./access/access.ts";
 import {
@@ -182,7 +184,13 @@ function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
     figures: new Figures(node),
     open: new OpenRequests(node.core.logger),
   };
+  const { tls } = checked;
+  const own = typeof tls === "object" && tls !== null ? [new X509Certificate(tls.cert)] : [];
+  const { scheduler, logger } = node.core;
+  const expiry = new ExpiryWatch(own, { option: "serve.tls", scheduler, logger });
+  metrics.certificates = expiry.certificates;
   const close = (): void => {
+    expiry.close();
     for (const part of Object.values(parts)) part.close();
   };
   return { parts, close };

@@ -6,6 +6,7 @@ import { invariant } from "../util/assert.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { parseAddress } from "./address.ts";
+import { type CertificateExpiry, ExpiryWatch } from "./certificate-expiry.ts";
 import {
   certifiedIdOf,
   checkTlsOptions,
@@ -27,12 +28,14 @@ interface ChannelParts {
   readonly certifiedId?: Promise<string> | undefined;
 }
 
-interface GrpcCredentialsOptions {
+export interface GrpcCredentialsOptions {
   readonly nodeId: string;
   /** TLS options; null for plaintext. */
   readonly tls: TlsOptions | null;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  /** Called with the certificates in use, whenever the files are loaded. */
+  readonly onCertificates?: ((certificates: readonly CertificateExpiry[]) => void) | undefined;
 }
 
 /** Credentials of one node. */
@@ -41,12 +44,14 @@ export class GrpcCredentials {
   #material: TlsMaterial | null;
   #server: ReloadableCredentials | null = null;
   #timer: TimerHandle | null = null;
+  #expiry: ExpiryWatch | null = null;
   #isClosed = false;
 
   private constructor(options: GrpcCredentialsOptions, material: TlsMaterial | null) {
     this.#options = options;
     this.#material = material;
     this.#watch();
+    if (material !== null) this.#watchExpiry(material);
   }
 
   /** @throws {InvalidArgumentError} when the TLS options or files are invalid. */
@@ -94,6 +99,7 @@ export class GrpcCredentials {
     if (this.#isClosed) return;
     this.#material = material;
     this.#server?.update(material.context);
+    this.#watchExpiry(material);
     logger.info({ cert: tls.cert }, "TLS files reloaded");
   }
 
@@ -101,6 +107,13 @@ export class GrpcCredentials {
     this.#isClosed = true;
     if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
+    this.#expiry?.close();
+  }
+
+  #watchExpiry({ inUse }: TlsMaterial): void {
+    this.#expiry?.close();
+    this.#expiry = new ExpiryWatch(inUse, { ...this.#options, option: "cluster.tls" });
+    this.#options.onCertificates?.(this.#expiry.certificates);
   }
 
   #watch(): void {

@@ -17,7 +17,11 @@ import { type Scheduler, systemScheduler, type TimerHandle } from "../util/sched
 import { formatAddress } from "./address.ts";
 import type { AcceptedStream, DialledConnection } from "./certified-ids.ts";
 import { GZIP_CLIENT_OPTIONS, GZIP_SERVER_OPTIONS } from "./grpc-compression.ts";
-import { ClosableCredentials, GrpcCredentials } from "./grpc-credentials.ts";
+import {
+  ClosableCredentials,
+  GrpcCredentials,
+  type GrpcCredentialsOptions,
+} from "./grpc-credentials.ts";
 import { targetOf } from "./grpc-resolver.ts";
 import {
   type Compression,
@@ -43,7 +47,7 @@ import {
 } from "./wire.ts";
 
 /** Options of a transport over gRPC. */
-interface GrpcTransportOptions {
+interface GrpcTransportOptions extends Pick<GrpcCredentialsOptions, "onCertificates"> {
   readonly nodeId: string;
   /** TLS options. @defaultValue plaintext, which is safe only on loopback and private networks */
   readonly tls?: TlsOptions | undefined;
@@ -77,6 +81,7 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
     scheduler,
     logger,
     tls: tls ?? null,
+    onCertificates: options.onCertificates,
     compression,
   });
   options.abortSignal?.addEventListener("abort", () => wire.stopServer(), { once: true });
@@ -86,7 +91,7 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
 }
 
 /** Options of a wire over gRPC. */
-interface GrpcWireOptions {
+interface GrpcWireOptions extends Pick<GrpcCredentialsOptions, "onCertificates"> {
   readonly settings: TransportSettings;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -137,8 +142,8 @@ export class GrpcWire implements Wire {
 
   /** @throws {InvalidArgumentError} when the TLS options or files are invalid. */
   static async open(options: GrpcWireOptions): Promise<GrpcWire> {
-    const { nodeId = "", tls, scheduler, logger } = options;
-    return new GrpcWire(options, await GrpcCredentials.open({ nodeId, tls, scheduler, logger }));
+    const { nodeId = "" } = options;
+    return new GrpcWire(options, await GrpcCredentials.open({ ...options, nodeId }));
   }
 
   async listen({ host, port }: WireListenOptions, accept: WireAcceptor): Promise<string> {

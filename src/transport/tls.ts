@@ -47,6 +47,8 @@ export interface TlsMaterial {
   readonly context: SecureContextOptions;
   /** Expired certificates found next to valid ones. They are not an error, because they may be unused. */
   readonly expired: readonly ExpiredCertificate[];
+  /** The node's chain, and the longest-lived authority that has signed it. */
+  readonly inUse: readonly X509Certificate[];
   /** A fingerprint that changes when any of the files does. */
   readonly version: string;
 }
@@ -195,9 +197,13 @@ export async function readTls(options: TlsOptions, nodeId: string): Promise<TlsM
     ...authorities.map((one) => [options.ca, one] as const),
     ...chain.map((one) => [options.cert, one] as const),
   ].filter(([, one]) => !isValid(one));
+  const issuers = trusted
+    .filter((authority) => chain.some((one) => one.checkIssued(authority)))
+    .sort((one, other) => Date.parse(other.validTo) - Date.parse(one.validTo));
   return {
     context,
     version,
+    inUse: [...chain.filter(isValid), ...issuers.slice(0, 1)],
     expired: expired.map(([path, { subject, validTo }]) => ({ path, subject, validTo })),
   };
 }

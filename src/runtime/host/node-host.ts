@@ -58,6 +58,8 @@ export interface NodeHostOptions {
         /** The class is passed in, so that a standalone node does not load it. */
         readonly ClusterNode: typeof ClusterNode;
         readonly transport: Transport;
+        /** Returns the TLS certificates in use. @defaultValue none */
+        readonly certificates?: (() => HostFigures["certificates"]) | undefined;
         readonly options: ClusterOptions;
         /** Discovered addresses, in addition to those in the options. @defaultValue none */
         readonly candidates?: CandidateSource | undefined;
@@ -84,6 +86,7 @@ export class NodeHost implements RaftHost {
   readonly cluster: ClusterNode | null;
   readonly admin: HostAdmin;
   readonly #nodeId: string;
+  readonly #certificates: (() => HostFigures["certificates"]) | undefined;
   readonly #store: NodeStore;
   readonly #host: LogHost;
   readonly #logger: Logger;
@@ -95,6 +98,7 @@ export class NodeHost implements RaftHost {
     { store, cluster }: { readonly store: NodeStore; readonly cluster: ClusterNode | null },
   ) {
     this.#nodeId = options.nodeId;
+    this.#certificates = options.cluster?.certificates;
     this.#store = store;
     this.cluster = cluster;
     this.#logger = options.logger;
@@ -208,7 +212,10 @@ export class NodeHost implements RaftHost {
   }
 
   figures(): Promise<HostFigures> {
-    return Promise.resolve(this.#host.figures(ONLY_GROUP));
+    return Promise.resolve({
+      ...this.#host.figures(ONLY_GROUP),
+      certificates: this.#certificates?.(),
+    });
   }
 
   async transferToVoter(to?: string): Promise<void> {

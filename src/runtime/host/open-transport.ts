@@ -1,5 +1,6 @@
 /** openTransport() opens the transport of a cluster node: gRPC or a custom one. */
 import { checkLimits, type ReplicaLimits } from "../../replica/options.ts";
+import type { CertificateExpiry } from "../../transport/certificate-expiry.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { CheckedCluster } from "../options/cluster-options.ts";
 import type { NodeHostOptions } from "./node-host.ts";
@@ -34,7 +35,9 @@ export async function openTransport({
   }
   // Load gRPC and TLS lazily, because a standalone node needs neither.
   const { openGrpcTransport } = await import("../../transport/grpc-transport.ts");
+  let certificates: readonly CertificateExpiry[] = [];
   const transport = await openGrpcTransport({
+    onCertificates: (loaded) => (certificates = loaded),
     nodeId,
     logger,
     tls,
@@ -42,5 +45,5 @@ export async function openTransport({
     abortSignal,
     settings: { frameBytesMax },
   });
-  return { ClusterNode, transport, options: cluster.options };
+  return { ClusterNode, transport, options: cluster.options, certificates: () => certificates };
 }

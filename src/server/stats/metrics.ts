@@ -9,6 +9,7 @@ import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { NodeCore } from "../../runtime/node-core.ts";
+import type { CertificateExpiry } from "../../transport/certificate-expiry.ts";
 import { Distribution, type Spread } from "../../util/distribution.ts";
 import { ownVersion } from "../../util/own-version.ts";
 import { diskSizes } from "../../workflow/calls/node-stats.ts";
@@ -27,6 +28,8 @@ import type { Causes } from "./causes.ts";
  * once.
  */
 export class Metrics {
+  /** The certificates of `serve.tls`. */
+  certificates: readonly CertificateExpiry[] = [];
   readonly #node: ServedNode;
   readonly #causes: Causes;
   readonly #counts: RunCounts;
@@ -89,7 +92,7 @@ export class Metrics {
 
   #register(registry: MetricsRegistry): void {
     const byCause = causeMetric(this.#node.local(), this.#causes);
-    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core, [byCause])];
+    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core, [byCause], this)];
     for (const metric of metrics) {
       try {
         registry.registerMetric(registered(metric) as never);
@@ -207,13 +210,18 @@ interface Metric {
 }
 
 /** Returns the metrics of a node. They have no samples unless the node is open. */
-export function nodeMetrics(core: NodeCore, more: readonly Metric[] = []): Metric[] {
+export function nodeMetrics(
+  core: NodeCore,
+  more: readonly Metric[] = [],
+  server?: Metrics,
+): Metric[] {
   const figures = sharedFigures(core);
   const metrics = [
     ...runMetrics(core),
     ...more,
     ...timeMetrics(core, figures),
     ...raftMetrics(core, figures),
+    ...certificateMetrics(figures, server),
   ];
   return metrics.map(({ name, samples, ...metric }) => ({
     ...metric,
@@ -375,6 +383,30 @@ function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
     gauge("build_info", "Always 1; the labels give the Raftwork version and the node id", () => [
       { labels: { version: ownVersion(), node: nodeId }, value: 1 },
     ]),
+  ];
+}
+
+function certificateMetrics(figures: Figures, server: Metrics | undefined): Metric[] {
+  const earliest = (time: "expiresAt" | "warnsAt") => async (): Promise<Sample[]> => {
+    const { certificates = [] } = await figures();
+    return Object.entries({ "cluster.tls": certificates, "serve.tls": server?.certificates ?? [] })
+      .filter(([, all]) => all.length > 0)
+      .map(([option, all]) => ({
+        labels: { option },
+        value: Math.min(...all.map((certificate) => certificate[time])) / 1000,
+      }));
+  };
+  return [
+    gauge(
+      "certificate_expiry_timestamp_seconds",
+      "When a TLS certificate in use expires",
+      earliest("expiresAt"),
+    ),
+    gauge(
+      "certificate_renewal_timestamp_seconds",
+      "When the warnings about it start",
+      earliest("warnsAt"),
+    ),
   ];
 }
 
