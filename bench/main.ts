@@ -18,6 +18,7 @@ import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
 import { measureLoading } from "./loading.ts";
 import { withNode } from "./node.ts";
+import { measureOldStore } from "./old-store.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
@@ -38,6 +39,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --history 10000                             a run with that many steps
   --sleepers 100000                           that many sleeping runs
   --runs 100000                               listing that many runs
+  --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
+      [--parts reads,writes,join,expiry]      FOLDER retains the store for the next call
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
@@ -75,6 +78,9 @@ const { values, positionals } = parseArgs({
     history: { type: "string" },
     sleepers: { type: "string" },
     runs: { type: "string" },
+    "old-store": { type: "string" },
+    keep: { type: "string" },
+    parts: { type: "string", default: "reads,writes" },
     queued: { type: "string" },
     deleting: { type: "string" },
     disk: { type: "string" },
@@ -154,6 +160,12 @@ const SIZED = [
   { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
   { option: "runs", min: 1000, measure: measureListing },
+  {
+    option: "old-store",
+    min: 100,
+    measure: (runs: number) =>
+      measureOldStore(runs, { keep: values.keep, parts: values.parts.split(",") }),
+  },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },
   { option: "queued", min: 2, measure: measureQueued },
