@@ -118,6 +118,7 @@ export interface WorkflowClient extends ScheduleCalls {
   /**
    * Lists runs, the newest first. Runs that start while you page through the list do not move others to another page.
    * @throws {InvalidArgumentError} for an unknown key, a value out of range, or a cursor of another filter.
+   * @throws {ReadTimeoutError} if it reads runs for longer than `callTimeout`.
    *
    * @example
    * ```ts
@@ -125,12 +126,12 @@ export interface WorkflowClient extends ScheduleCalls {
    * console.table(runs);
    * ```
    */
-  listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage>;
+  listRuns(filter?: RunFilter, page?: PageOptions & CallOptions): Promise<RunPage>;
   /**
    * Counts runs. With `by`, groups them by status, workflow or attribute value. When grouping by an attribute, runs without it are
    * omitted, and a run with a list counts once for each string.
    * @throws {InvalidArgumentError} for an unknown key or a value out of range.
-   * @throws {NoQuorumError} if it takes longer than the runtime's `callTimeout`.
+   * @throws {ReadTimeoutError} if it reads runs for longer than `callTimeout`.
    *
    * @example
    * ```ts
@@ -139,8 +140,14 @@ export interface WorkflowClient extends ScheduleCalls {
    * console.log(open, byStage); // 12 { packed: 9, sent: 3 }
    * ```
    */
-  countRuns(filter?: RunFilter, options?: ReadOptions & { by?: undefined }): Promise<number>;
-  countRuns(filter: RunFilter | undefined, options: CountOptions & ReadOptions): Promise<RunCounts>;
+  countRuns(
+    filter?: RunFilter,
+    options?: ReadOptions & CallOptions & { by?: undefined },
+  ): Promise<number>;
+  countRuns(
+    filter: RunFilter | undefined,
+    options: CountOptions & ReadOptions & CallOptions,
+  ): Promise<RunCounts>;
   /**
    * Applies an action, such as cancel, terminate, pause, resume, retry, signal or fork, to each run that matches a filter, by default to
    * 32 at a time. A failure for one run does not stop the others. Runs that start during the call are not included. Repeating the call is

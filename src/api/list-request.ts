@@ -37,7 +37,7 @@ export function listRequest(
 ): RunQuery {
   const wanted = runConditions("listRuns", filter);
   const { limit, cursor } = optionsObject("listRuns: page", page, {
-    known: ["limit", "cursor", "consistency"],
+    known: ["limit", "cursor", "consistency", "callTimeout", "abortSignal"],
   });
   return { ...wanted, limit: checkLimit(limit), cursor: checkCursor(cursor) };
 }
@@ -228,7 +228,7 @@ export function countBy(
   options: { readonly by?: CountOptions["by"] | undefined } | undefined,
 ): CountBy {
   const { by } = optionsObject("countRuns: options", options, {
-    known: ["by", "consistency"],
+    known: ["by", "consistency", "callTimeout", "abortSignal"],
   });
   if (by === undefined) return null;
   if (by === "status" || by === "workflowName") return by;

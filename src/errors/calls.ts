@@ -355,6 +355,16 @@ export class WaitTimeoutError extends RaftworkError {
   }
 }
 
+/** A list or a count examined runs for longer than `callTimeout`. */
+export class ReadTimeoutError extends RaftworkError {
+  readonly code = "ERR_READ_TIMEOUT";
+  readonly retryable = true;
+
+  constructor({ timeoutMs }: { timeoutMs: number }) {
+    super(`Still reading runs after ${timeoutMs} ms; narrow the filter, or raise callTimeout`);
+  }
+}
+
 /** A test is waiting on a test runtime that cannot make any more progress on its own. */
 export class TestStalledError extends RaftworkError {
   readonly code = "ERR_TEST_STALLED";

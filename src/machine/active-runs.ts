@@ -18,6 +18,7 @@ import {
   parseQueueStartsKey,
   QUEUE_RECORD_CODEC,
 } from "../model/commands/queue-commands.ts";
+import type { RunIndex } from "../model/run-index.ts";
 import {
   decodeHistoryRecord,
   decodeOperationRecord,
@@ -267,6 +268,8 @@ export class ActiveRuns {
   areFenced = false;
   /** See `Machine.foreverChanges`. */
   foreverChanges = 0;
+  /** See `Machine.runIndex`. */
+  index: RunIndex | null = null;
   readonly #byWorkflowId = new ChurnMap<string, MachineRun>();
   /** One shared object per definition, by version and name. */
   readonly #workflows = new Map<string, CountedWorkflow>();

@@ -25,6 +25,7 @@ import {
 } from "../model/commands/hold.ts";
 import type { Members } from "../model/commands/members.ts";
 import type { Published } from "../model/commands/published.ts";
+import type { RunIndex } from "../model/run-index.ts";
 import {
   decodeCommandOf,
   decodeMachineRecord,
@@ -119,6 +120,15 @@ export class Machine {
   /** Machine time of the last batch, in ms. */
   get machineTime(): number {
     return this.#machineTime;
+  }
+
+  /** The index that is told of every run that starts, ends or is deleted. It has no influence on the state. */
+  get runIndex(): RunIndex | null {
+    return this.#runs.index;
+  }
+
+  set runIndex(index: RunIndex | null) {
+    this.#runs.index = index;
   }
 
   /** Number of retained ended runs. */

@@ -481,6 +481,7 @@ function forget(
 ): void {
   changes.removeReadable(runKey(run));
   changes.remove(statusKey(run, record));
+  changes.runs.index?.change(record, -1);
   if (record.dismissedAt !== undefined) changes.remove(dismissalKey(run));
   indexOwing(run, record, false, changes);
   changes.remove(endedKey(run, record));

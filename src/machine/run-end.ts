@@ -63,6 +63,8 @@ export function endRun(
   changes.remove(statusKey(run, { status: "running", startedAt }));
   changes.put(statusKey(run, { status, startedAt }), NO_VALUE);
   changes.put(endedKey(run, record), NO_VALUE);
+  changes.runs.index?.change(runningRecord(run, runId), -1);
+  changes.runs.index?.change(record, 1);
   changes.runs.remove(run);
   changes.endedRuns += 1;
   if (status === "failed") changes.runs.troubled.failed += 1;

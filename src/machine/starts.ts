@@ -64,6 +64,7 @@ import {
   later,
   putRunRecord,
   recordEvent,
+  runningRecord,
 } from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
 import { decideStart, startResult } from "./start-policy.ts";
@@ -172,6 +173,7 @@ export function startRun(
   );
   putRunRecord(run, changes, runId);
   changes.put(statusKey(name, { status: "running", startedAt }), NO_VALUE);
+  changes.runs.index?.change(runningRecord(run, runId), 1);
   const event = recordEvent(run, entry, changes);
   changes.effects.push({ type: "runStarted", run, event });
   setRunTimers(run, entry.command, place, changes);

@@ -1,6 +1,6 @@
 /**
- * Tallies count runs from the rows of a scan, when keys and records have everything that the filter needs. All other counts use a search
- * (run-listing.ts), which looks up each run.
+ * Tallies count runs from the rows of a scan, when keys and records have everything that the filter needs. They serve the counts that
+ * the run index (run-index.ts) cannot, and all while it is loading. Other counts use a search (run-listing.ts), which looks up each run.
  */
 
 import type { RunStatusName } from "./base/names.ts";
@@ -34,8 +34,14 @@ export type CountBy = "status" | "workflowName" | { readonly attribute: string }
 export interface CountRequest {
   readonly conditions: RunConditions;
   readonly by: CountBy;
-  /** Called for each run that is counted. */
-  readonly visit?: ((run: TimedRun) => void) | undefined;
+  readonly visitor?: RunVisitor | undefined;
+}
+
+/** Receives each run that is counted. */
+export interface RunVisitor {
+  add(run: TimedRun): void;
+  /** Adds runs of one status whose times lie between these. Returns false if it needs them one by one instead. */
+  addAll(earliest: TimedRun, latest: TimedRun, runs: number): boolean;
 }
 
 /** The status and the times of a run. */
@@ -46,6 +52,15 @@ export interface Tally {
   readonly range: KeyRange;
   /** Returns the group to increment; null if the run does not match. */
   readonly groupOf: (row: StateRow) => string | null;
+}
+
+/** True if the run index has everything that a count needs. */
+export function isIndexed(
+  request: CountRequest,
+): request is CountRequest & { readonly by: "status" | "workflowName" | null } {
+  const { attributes = [], workflowId, text, needsLook } = request.conditions;
+  if (typeof request.by === "object" && request.by !== null) return false;
+  return attributes.length === 0 && (workflowId ?? text) === undefined && needsLook !== true;
 }
 
 /** Returns the scans that count runs without looking up each one; null if that is not possible. */
@@ -70,14 +85,14 @@ export function talliesOf(request: CountRequest): readonly Tally[] | null {
 }
 
 function tallyOf(request: CountRequest): (Tally & { readonly isByStatus?: true }) | null {
-  const { conditions: query, by, visit } = request;
+  const { conditions: query, by, visitor } = request;
   const { attributes = [], workflowName, workflowVersion } = query;
   if (query.needsLook === true) return null;
   if (query.text !== undefined) return null;
-  if (query.period !== undefined || visit !== undefined) {
+  if (query.period !== undefined || visitor !== undefined) {
     // Only the record has the time of the end.
     const isByRecord = attributes.length === 0 && (by === null || typeof by === "string");
-    return isByRecord ? byRecord(query, by, query, visit) : null;
+    return isByRecord ? byRecord(query, by, query, visitor) : null;
   }
   const isOfAny = workflowName === null && workflowVersion === null;
   if (typeof by === "object" && by !== null) {
@@ -109,7 +124,8 @@ export function groupsOf(
   return own === undefined ? [] : keysOfValues(own).map(groupOfValue);
 }
 
-function groupOfRun(
+/** Returns the group that a run counts towards. */
+export function groupOfRun(
   { status, workflowName }: Pick<ListedRun, "status" | "workflowName">,
   by: "status" | "workflowName" | null,
 ): string {
@@ -140,7 +156,7 @@ function byRecord(
   query: RunConditions,
   by: "status" | "workflowName" | null,
   { workflowId }: Pick<RunConditions, "workflowId">,
-  visit?: CountRequest["visit"],
+  visitor?: RunVisitor,
 ): Tally {
   const { statuses, workflowName: name, workflowVersion: version } = query;
   return {
@@ -153,7 +169,7 @@ function byRecord(
       if (statuses?.includes(record.status) === false) return null;
       if (!isInSpan(query, () => record.startedAt)) return null;
       if (!isInPeriod(record, query.period)) return null;
-      visit?.(record);
+      visitor?.add(record);
       return groupOfRun(record, by);
     },
   };

@@ -353,7 +353,7 @@ export class RunClient implements WorkflowClient {
     return prepareRemotely(found, input, { bounds, payloadBytesMax });
   }
 
-  async listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage> {
+  async listRuns(filter?: RunFilter, page?: PageOptions & CallOptions): Promise<RunPage> {
     const query = listRequest(filter, page);
     const bounds = this.#readBounds("listRuns", page);
     const { runs, nextCursor } = await this.#service().list(query, bounds);
@@ -374,11 +374,17 @@ export class RunClient implements WorkflowClient {
     );
   }
 
-  countRuns(filter?: RunFilter, options?: ReadOptions & { by?: undefined }): Promise<number>;
-  countRuns(filter: RunFilter | undefined, options: CountOptions & ReadOptions): Promise<RunCounts>;
+  countRuns(
+    filter?: RunFilter,
+    options?: ReadOptions & CallOptions & { by?: undefined },
+  ): Promise<number>;
+  countRuns(
+    filter: RunFilter | undefined,
+    options: CountOptions & ReadOptions & CallOptions,
+  ): Promise<RunCounts>;
   async countRuns(
     filter?: RunFilter,
-    options?: ReadOptions & { by?: CountOptions["by"] | undefined },
+    options?: ReadOptions & CallOptions & { by?: CountOptions["by"] | undefined },
   ): Promise<number | RunCounts> {
     const wanted = runConditions("countRuns", filter);
     const by = countBy(options);

@@ -428,6 +428,7 @@ const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_OUTCOME_UNKNOWN", 504],
   ["ERR_CALL_TIMEOUT", 504],
   ["ERR_WAIT_TIMEOUT", 504],
+  ["ERR_READ_TIMEOUT", 504],
 ]);
 
 /** Default `retry-after` of a 429 or 503 response, in seconds. */

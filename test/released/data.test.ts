@@ -112,9 +112,16 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
     await using runtime = await raftwork.WorkflowRuntime.open(options);
     reportUnfinished(runtime);
     const failure = blocked(runtime);
+    // Loads the run index, which must then follow the runs of the release to their ends.
+    await runtime.countRuns();
     if (input.isRestored) await runtime.cluster.release();
     expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
     expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
+    // A prefix makes the count read the run records.
+    const scanned = { workflowId: { prefix: "" } };
+    for (const by of ["status", "workflowName"] as const) {
+      expect(await runtime.countRuns({}, { by })).toEqual(await runtime.countRuns(scanned, { by }));
+    }
   }
 
   // The directory now has rows of both versions.

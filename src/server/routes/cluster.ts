@@ -16,7 +16,7 @@ import { heldHandlers } from "../../workflow/calls/delete-calls.ts";
 import { clusterAnswer, figuresAnswer, workflowsAnswer } from "../base/answer-schemas.ts";
 import { consistency } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import type { EndedCounts } from "../stats/ended-counts.ts";
+import { countEnded, type EndedCounts } from "../stats/ended-counts.ts";
 import type { WorkflowFigures } from "../stats/workflow-figures.ts";
 import { type Route, route } from "./route.ts";
 
@@ -31,7 +31,7 @@ export const clusterReads: readonly Route[] = [
     answers: { 200: workflowsAnswer },
     handle: async ({ node, figures }) => {
       const known = await figures.workflows(node);
-      const counts = await figures.ended(node);
+      const counts = await countEnded(node);
       const workflows = workflowsOf(node, known, counts);
       return { status: 200, body: { asOf: node.asOf(), workflows, since: counts.since } };
     },

@@ -144,7 +144,7 @@ export async function chartRows(node: ServedNode, request: SearchRequest): Promi
   await awaitState(node, abortSignal);
   const asOf = node.asOf();
   const chart = new RunChart(request, asOf.time);
-  await countLocally(node, { conditions, by: null, visit: chart.add }, abortSignal);
+  await countLocally(node, { conditions, by: null, visitor: chart }, abortSignal);
   return { asOf, intervals: chart.intervals() };
 }
 

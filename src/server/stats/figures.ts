@@ -11,7 +11,6 @@ import type { WorkflowGroup } from "../../workflow/group.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { RunShapes } from "../reads/histories.ts";
 import { attemptOf, type StepAttempt } from "../reads/step-attempts.ts";
-import { countEnded, type EndedCounts } from "./ended-counts.ts";
 import { WorkflowFigures } from "./workflow-figures.ts";
 
 /** The statistics of one node. Collection starts on construction. */
@@ -21,7 +20,6 @@ export class Figures {
   readonly #seen: SeenRuns;
   readonly #earlier: EarlierRuns;
   readonly #stopWatching: () => void;
-  #counting: Promise<EndedCounts | null> = Promise.resolve(null);
 
   constructor(node: ServedNode) {
     const { group } = node.core;
@@ -30,6 +28,8 @@ export class Figures {
     this.#earlier = new EarlierRuns(node, this.#seen);
     this.shapes = new RunShapes(node);
     this.cluster = new ClusterFigures(node, this.#seen);
+    // The first view of the dashboard needs it.
+    group.reader.loadedIndex();
   }
 
   /** Returns the workflow statistics, including runs that ended before the server opened. */
@@ -38,13 +38,6 @@ export class Figures {
     const { figures } = this.#seen;
     figures.upTo(node.asOf().time);
     return figures;
-  }
-
-  /** Returns the numbers of ended runs. Counts are made one at a time. */
-  ended(node: ServedNode): Promise<EndedCounts> {
-    const counting = this.#counting.then((last) => countEnded(node, last));
-    this.#counting = counting.catch(() => null);
-    return counting;
   }
 
   /** Returns the step statistics of a workflow that have been collected so far. */

@@ -5,7 +5,7 @@
  */
 
 import type { RunChartAnswer, RunChartInterval } from "../../http/answers.ts";
-import type { TimedRun } from "../../model/run-tally.ts";
+import type { RunVisitor, TimedRun } from "../../model/run-tally.ts";
 
 const INTERVALS_MAX = 36;
 /** Lengths of intervals, in s. Each divides the next, and after the last one they double. */
@@ -17,7 +17,7 @@ const KINDS = ["started", "completed", "failed"] as const;
 type Counts = Record<(typeof KINDS)[number], number>;
 
 /** The chart of one request. Intervals start at multiples of their length. */
-export class RunChart {
+export class RunChart implements RunVisitor {
   /** Only times in [from, to) are counted. */
   readonly #from: number;
   readonly #to: number;
@@ -37,12 +37,20 @@ export class RunChart {
   }
 
   /** Counts the start and the end of a run. */
-  readonly add = ({ startedAt, closedAt, status }: TimedRun): void => {
-    this.#count("started", startedAt);
+  add({ startedAt, closedAt, status }: TimedRun, runs = 1): void {
+    this.#count("started", startedAt, runs);
     if (closedAt === null) return;
-    if (status === "completed") this.#count("completed", closedAt);
-    else if (status === "failed" || status === "timedOut") this.#count("failed", closedAt);
-  };
+    if (status === "completed") this.#count("completed", closedAt, runs);
+    else if (status === "failed" || status === "timedOut") this.#count("failed", closedAt, runs);
+  }
+
+  addAll(earliest: TimedRun, latest: TimedRun, runs: number): boolean {
+    const isTogether =
+      this.#isTogether(earliest.startedAt, latest.startedAt) &&
+      this.#isTogether(earliest.closedAt ?? 0, latest.closedAt ?? 0);
+    if (isTogether) this.add(earliest, runs);
+    return isTogether;
+  }
 
   /** Returns all intervals, oldest first. */
   intervals(): RunChartAnswer["intervals"] {
@@ -55,13 +63,20 @@ export class RunChart {
     return all;
   }
 
-  #count(kind: keyof Counts, time: number): void {
+  /** True if all times between these count towards one interval, or towards none. Intervals are only ever merged. */
+  #isTogether(earliest: number, latest: number): boolean {
+    if (latest < this.#from || earliest >= this.#end) return true;
+    const isInside = earliest >= this.#from && latest < this.#end;
+    return isInside && this.#floor(earliest) === this.#floor(latest);
+  }
+
+  #count(kind: keyof Counts, time: number, runs: number): void {
     if (time < this.#from || time >= this.#end) return;
     if (time < this.#first) {
       this.#first = time;
       this.#fit();
     }
-    this.#countsAt(time)[kind] += 1;
+    this.#countsAt(time)[kind] += runs;
   }
 
   /** Lengthens the intervals until few enough of them cover the period. */

@@ -30,6 +30,7 @@ import type {
 } from "../../api/service.ts";
 import {
   NoQuorumError,
+  ReadTimeoutError,
   UpdateNotFoundError,
   WaitTimeoutError,
   WorkflowNotFoundError,
@@ -398,11 +399,13 @@ export class GroupCalls implements WorkflowService {
   }
 
   list(request: RunQuery, bounds: ReadBounds): Promise<ListAnswer> {
-    return this.#read(bounds, (reader, isOver) => reader.list(request, isOver));
+    return this.#read(bounds, (reader, isOver) => reader.list(request, isOver), { isSearch: true });
   }
 
   count(request: CountRequest, bounds: ReadBounds): Promise<ReadonlyMap<string, number>> {
-    return this.#read(bounds, (reader, isOver) => reader.count(request, isOver));
+    return this.#read(bounds, (reader, isOver) => reader.count(request, isOver), {
+      isSearch: true,
+    });
   }
 
   countNeedsLook(bounds: ReadBounds): Promise<LookCounts> {
@@ -533,8 +536,8 @@ export class GroupCalls implements WorkflowService {
     return callWithin<T>(bounds, this.#inFlight, start);
   }
 
-  /** Runs `work` within a call's bounds. */
-  #bounded<T>(bounds: CallBounds, work: () => Promise<T>): Promise<T> {
+  /** Runs `work` within a call's bounds. A timeout blames the quorum, unless `late` returns another error. */
+  #bounded<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error | null): Promise<T> {
     const { group, database } = this.#options.log;
     return this.#call<T>(bounds, (call) => {
       work().then(
@@ -547,7 +550,8 @@ export class GroupCalls implements WorkflowService {
       );
       // A majority may have answered while this node was still reading or applying.
       const found = "did not respond on this node within callTimeout";
-      return { timedOut: () => new NoQuorumError({ group, found, database }), ended: () => {} };
+      const timedOut = (): Error => late?.() ?? new NoQuorumError({ group, found, database });
+      return { timedOut, ended: () => {} };
     });
   }
 
@@ -555,14 +559,19 @@ export class GroupCalls implements WorkflowService {
   async #read<T>(
     bounds: ReadBounds,
     read: (reader: RunReader, isOver: () => boolean) => T | Promise<T>,
+    { isSearch = false } = {},
   ): Promise<T> {
     const { applyLoop, reader } = this.#options;
-    let isOver = false;
+    let [isSearching, isOver] = [false, false];
+    const work = async (): Promise<T> => {
+      await applyLoop.readable(bounds);
+      isSearching = isSearch;
+      return read(reader, () => isOver);
+    };
     try {
-      return await this.#bounded(bounds, async () => {
-        await applyLoop.readable(bounds);
-        return read(reader, () => isOver);
-      });
+      return await this.#bounded(bounds, work, () =>
+        isSearching ? new ReadTimeoutError(bounds) : null,
+      );
     } finally {
       isOver = true;
     }

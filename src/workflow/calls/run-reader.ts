@@ -32,6 +32,7 @@ import {
 import { undecidedKeys } from "../../model/commands/fork-checks.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import type { RunIndex } from "../../model/run-index.ts";
 import {
   type ListingScan,
   type ListingSource,
@@ -48,7 +49,13 @@ import {
   type TextCondition,
 } from "../../model/run-query.ts";
 import { decodeLastEvent, decodeRunEvents } from "../../model/run-record.ts";
-import { type CountRequest, groupsOf, talliesOf } from "../../model/run-tally.ts";
+import {
+  type CountRequest,
+  groupOfRun,
+  groupsOf,
+  isIndexed,
+  talliesOf,
+} from "../../model/run-tally.ts";
 import {
   dismissalKey,
   historyKey,
@@ -66,6 +73,7 @@ import type { RunMatch } from "../../util/search-text.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
+import { indexedRows, loadIndex } from "./indexed-reads.ts";
 import { NeedsAttention } from "./needs-attention.ts";
 import { textMatcher } from "./text-search.ts";
 
@@ -86,6 +94,12 @@ interface RunReaderOptions {
   readonly runStatus: RunStatusReader;
   readonly scheduler: Scheduler;
   readonly leaderNodeId: () => string | null;
+}
+
+interface SearchOptions {
+  readonly conditions: RunConditions;
+  readonly needsAttention: NeedsAttention | null;
+  readonly isOver: () => boolean;
 }
 
 /** An ended run has nothing to inspect. */
@@ -112,6 +126,20 @@ export class RunReader {
   /** The applied state, for the reads that only the server makes. A snapshot replaces it, so it must not be kept across an `await`. */
   get state(): Pick<ApplyLoop, "machine" | "overlay"> {
     return this.#options.applyLoop;
+  }
+
+  /** Returns the run index, once it is loaded. */
+  loadIndex(): Promise<RunIndex> {
+    const { machine, overlay } = this.#options.applyLoop;
+    return loadIndex(machine, overlay);
+  }
+
+  /** Returns the run index if it is loaded. Otherwise it starts loading it, and returns null. */
+  loadedIndex(): RunIndex | null {
+    const { runIndex } = this.#options.applyLoop.machine;
+    // A read that needs a corrupt row reports it, and the next read loads the index again.
+    if (runIndex === null) void this.loadIndex().catch(() => {});
+    return runIndex?.isLoaded === true ? runIndex : null;
   }
 
   /** Returns why a run is blocked on this node; null if it is not. */
@@ -277,6 +305,7 @@ export class RunReader {
     const needed = request.needsLook === true ? needsAttention : null;
     const listing = listRuns(request, this.#listingSource(needed, request));
     const { runs, nextCursor } = await this.#runSearch(listing, {
+      conditions: request,
       needsAttention: needed,
       isOver,
     });
@@ -288,21 +317,26 @@ export class RunReader {
   async count(request: CountRequest, isOver: () => boolean): Promise<ReadonlyMap<string, number>> {
     const { conditions, by } = request;
     const counts = new Map<string, number>();
-    const add = (group: string): void => {
-      counts.set(group, (counts.get(group) ?? 0) + 1);
+    const add = (group: string, runs = 1): void => {
+      counts.set(group, (counts.get(group) ?? 0) + runs);
     };
+    if (isIndexed(request)) {
+      const kinds = this.loadedIndex()?.count(conditions, request.visitor);
+      for (const [kind, runs] of kinds ?? []) add(groupOfRun(kind, request.by), runs);
+      if (kinds !== undefined) return counts;
+    }
     const { overlay } = this.#options.applyLoop;
     const tallies = talliesOf(request);
     if (tallies === null) {
       const needsAttention = conditions.needsLook === true ? this.#needsAttention() : null;
       const source = this.#listingSource(needsAttention, conditions);
       const visit = (run: RunView): boolean => {
-        request.visit?.(run);
+        request.visitor?.add(run);
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
       };
       const search = { conditions, source, visit, rowsMax: COUNTED_ROWS, examinedMax: Infinity };
-      await this.#runSearch(searchRuns(null, search), { needsAttention, isOver });
+      await this.#runSearch(searchRuns(null, search), { conditions, needsAttention, isOver });
       return counts;
     }
     for (const { range, groupOf } of tallies) {
@@ -358,13 +392,10 @@ export class RunReader {
   /** Performs the scans of a search. Once `isOver` returns true, the scans find nothing. */
   async #runSearch<T>(
     search: Search<T>,
-    {
-      needsAttention,
-      isOver,
-    }: { readonly needsAttention: NeedsAttention | null; readonly isOver: () => boolean },
+    { conditions, needsAttention, isOver }: SearchOptions,
   ): Promise<T> {
     const { applyLoop, scheduler } = this.#options;
-    const { machine, overlay } = applyLoop;
+    const { overlay } = applyLoop;
     this.#sliceStartedAt = scheduler.now();
     let next = search.next();
     while (next.done !== true) {
@@ -378,7 +409,7 @@ export class RunReader {
       const known =
         scan === PAUSE || isOver()
           ? []
-          : (needsAttention?.rowsOf(scan) ?? runningRows(machine, scan));
+          : (needsAttention?.rowsOf(scan) ?? (await this.#knownRows(scan, conditions)));
       const positions: string[] = [];
       const add = (rows: readonly StateRow[]): void => {
         for (const row of rows) positions.push(readRow(overlay, row, scan.positionOf));
@@ -388,6 +419,23 @@ export class RunReader {
       next = search.next(positions);
     }
     return next.value;
+  }
+
+  /** Returns the rows of a scan that may match, if memory has them or tells where they are; null if the whole scan is needed. */
+  async #knownRows(
+    scan: ListingScan,
+    conditions: RunConditions,
+  ): Promise<readonly StateRow[] | null> {
+    const { machine, overlay } = this.#options.applyLoop;
+    const { status } = scan;
+    if (status === null) return null;
+    const { workflowName, workflowVersion, period } = conditions;
+    const isNarrowed = (workflowName ?? workflowVersion ?? period) !== undefined;
+    const index = isNarrowed ? this.loadedIndex() : null;
+    if (index?.latestStarts({ ...conditions, statuses: [status] }, 1).length === 0) return [];
+    const running = runningRows(machine, scan, conditions);
+    if (running !== null || index === null) return running;
+    return indexedRows({ ...scan, status }, conditions, { index, state: overlay });
   }
 
   /** Counts the runs that need attention. */
@@ -565,18 +613,21 @@ function noteVariable(
 const ACTIVE_MAX = 50_000;
 const NO_VALUE = new Uint8Array(0);
 
-/** Returns the rows that a scan of running runs would find; null if the scan is needed. */
+/** Returns the rows that a scan of running runs would find, without other workflows and earlier periods; null if the scan is needed. */
 export function runningRows(
   machine: Pick<Machine, "activeRuns" | "activeRunCount">,
   { status, span, range, limit }: ListingScan,
+  { workflowName, workflowVersion, period }: Partial<RunConditions> = {},
 ): readonly StateRow[] | null {
   if (status !== "running" || machine.activeRunCount > ACTIVE_MAX) return null;
-  const from = span.startedFrom ?? 0;
+  const from = Math.max(span.startedFrom ?? 0, period?.from ?? 0);
   const last = span.below === null ? span.startedBefore : runAt(span.below).startedAt;
   const keyOf = (run: { workflowId: string; runNumber: number; startedAt: number }): string =>
     statusKey(run, { status, startedAt: run.startedAt });
-  const isIn = (run: Parameters<typeof keyOf>[0]): boolean => {
+  const isIn = (run: ActiveRun): boolean => {
     const { startedAt } = run;
+    if ((workflowName ?? run.workflowName) !== run.workflowName) return false;
+    if ((workflowVersion ?? run.workflowVersion) !== run.workflowVersion) return false;
     if (startedAt < from || (last !== null && startedAt > last)) return false;
     return startedAt !== last || compareUtf8(keyOf(run), range.lt) < 0;
   };
