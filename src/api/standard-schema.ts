@@ -4,6 +4,7 @@
  */
 import { InvalidArgumentError, ValidationError, type ValidationIssue } from "../errors/index.ts";
 import { assertDecoded } from "../model/values/payload-codec.ts";
+import { unguarded } from "../util/async-context.ts";
 import { isThenable } from "../util/thenable.ts";
 import { describeValue } from "./options.ts";
 
@@ -63,7 +64,7 @@ export function withValidated<T>(
   const { schema, field } = checked;
   if (schema === undefined) return use(value);
   assertDecoded(value);
-  const result = schema["~standard"].validate(value);
+  const result = unguarded(() => schema["~standard"].validate(value));
   if (!isThenable(result)) return use(unwrapOutput(result, field));
   const validation = Promise.resolve(result);
   for (const watcher of validationWatchers) watcher.track(validation);

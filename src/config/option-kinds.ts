@@ -37,6 +37,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["replay", "choice"],
   ["nonDurableAwait", "choice"],
   ["verifyDeterminism", "choice"],
+  ["nonDeterministicCall", "choice"],
   ["turnTimeout", "duration"],
   ["onStuckTurn", "choice"],
   ["idleEviction", "duration"],

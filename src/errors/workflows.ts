@@ -236,6 +236,22 @@ export class NonDurableAwaitError extends RaftworkError {
   }
 }
 
+/** The workflow function calls a clock, a random number generator, a timer or `fetch`. It is a warning, or blocks the run on this node. */
+export class NonDeterministicCallError extends RaftworkError {
+  readonly code = "ERR_NON_DETERMINISTIC_CALL";
+  readonly retryable = false;
+  /** File, line and column of the call. */
+  readonly location: string;
+
+  constructor(found: { workflowName: string; call: string; location: string; advice: string }) {
+    super(
+      `Workflow ${JSON.stringify(found.workflowName)} calls ${found.call} at ${found.location}, ` +
+        `and every replay calls it again: use ${found.advice}`,
+    );
+    this.location = found.location;
+  }
+}
+
 /**
  * The run took this node down earlier: one of its turns did not return, or the process died while replaying it. The run is blocked on this
  * node until `retry()` is called on its handle; it has not failed.

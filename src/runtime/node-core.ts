@@ -29,6 +29,7 @@ import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { QueryCalls } from "../workflow/calls/query-calls.ts";
+import { CallGuard, unguardedLogger } from "../workflow/execution/call-guard.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 import type { RunGuard } from "../workflow/execution/run-guard.ts";
@@ -44,6 +45,8 @@ import { RunClient } from "./run-client.ts";
 export interface ExecutionOptions {
   readonly nonDurableAwait: "error" | "warn";
   readonly verifyDeterminism: "always" | "sampled" | "off";
+  /** @defaultValue "off" */
+  readonly nonDeterministicCall?: "warn" | "error" | "off" | undefined;
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
@@ -380,6 +383,9 @@ export class NodeCore {
     const isStored = ({ workflowId, runNumber }: RunName): boolean =>
       this.#group?.reader.findRun(workflowId, runNumber) !== undefined;
     const joining = { nodeId: this.nodeId, isStored };
+    const { nonDeterministicCall: mode = "off" } = execution;
+    const callGuard = mode === "off" ? undefined : new CallGuard(mode, logger.child(names));
+    const forTurns = (one: Logger): Logger => (callGuard ? unguardedLogger(one) : one).child(names);
     this.commands.opened(scheduler);
     this.#group = await WorkflowGroup.open({
       ...options,
@@ -390,10 +396,11 @@ export class NodeCore {
       link: host.link,
       stepLink: host.stepLink,
       housekeeping: options.housekeeping ?? scheduler,
-      logger: logger.child(names),
-      userLogger: (options.userLogger ?? logger).child(names),
+      logger: forTurns(logger),
+      userLogger: forTurns(options.userLogger ?? logger),
       settings: {
         ...execution,
+        callGuard,
         wrapStep: stepWrapper(execution.interceptors ?? []),
         graphEvents: this.events,
         foreignAwaitMs: FOREIGN_AWAIT_MS,

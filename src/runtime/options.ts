@@ -111,6 +111,12 @@ export interface RuntimeOptions {
    */
   verifyDeterminism?: "always" | "sampled" | "off" | undefined;
   /**
+   * What to do when a workflow function calls a clock, a random number generator, a timer or `fetch`: log a warning for each call site,
+   * block the run on this node, or not look for such calls.
+   * @defaultValue "warn" if `verifyDeterminism` is "always", otherwise "off"
+   */
+  nonDeterministicCall?: "warn" | "error" | "off" | undefined;
+  /**
    * A workflow function that computes for longer than this without awaiting counts as an endless loop. It is reported on stderr, and after
    * a restart its run is blocked until `run.retry()` is called. At least 10 ms.
    * @defaultValue 10 s
@@ -242,6 +248,7 @@ const KEYS = {
     "replay",
     "nonDurableAwait",
     "verifyDeterminism",
+    "nonDeterministicCall",
     "turnTimeout",
     "onStuckTurn",
     "idleEviction",
@@ -334,16 +341,22 @@ export function checkExecution(options: RuntimeOptions, isProduction: boolean): 
     });
   }
   const { historyEventsMax, historyBytesMax } = HISTORY_LIMITS;
+  const verifyDeterminism = oneOf(
+    "verifyDeterminism",
+    options.verifyDeterminism,
+    isProduction ? ["sampled", "always", "off"] : ["always", "sampled", "off"],
+  );
   return {
     nonDurableAwait: oneOf(
       "nonDurableAwait",
       options.nonDurableAwait,
       isProduction ? ["warn", "error"] : ["error", "warn"],
     ),
-    verifyDeterminism: oneOf(
-      "verifyDeterminism",
-      options.verifyDeterminism,
-      isProduction ? ["sampled", "always", "off"] : ["always", "sampled", "off"],
+    verifyDeterminism,
+    nonDeterministicCall: oneOf<"warn" | "error" | "off">(
+      "nonDeterministicCall",
+      options.nonDeterministicCall,
+      verifyDeterminism === "always" ? ["warn", "error", "off"] : ["off", "warn", "error"],
     ),
     replay: oneOf("replay", options.replay, ["onEviction", "always"]),
     idleEvictionMs: parseDuration(options.idleEviction ?? "1m", "idleEviction"),

@@ -42,6 +42,7 @@ export interface TestRuntimeOptions
     | "replay"
     | "nonDurableAwait"
     | "verifyDeterminism"
+    | "nonDeterministicCall"
     | "idleEviction"
     | "maxResidentRuns"
     | "maxResidentBytes"
@@ -76,6 +77,7 @@ export const TEST_OPTIONS: { readonly known: readonly string[] } = {
     "replay",
     "nonDurableAwait",
     "verifyDeterminism",
+    "nonDeterministicCall",
     "idleEviction",
     "maxResidentRuns",
     "maxResidentBytes",

@@ -16,8 +16,11 @@ for (const key of Object.getOwnPropertySymbols(root)) {
   if (STORE_KEYS.has(key.description)) Reflect.set(root, key, undefined);
 }
 
-/** `isAtRoot` is true inside {@link atRoot}. Entering the root takes eight calls, which nested uses save. */
-export const position: { isAtRoot: boolean } = { isAtRoot: false };
+/**
+ * `isAtRoot` is true inside {@link atRoot}. Entering the root takes eight calls, which nested uses save. `isWorkflowCode` is true while
+ * the call guard reports calls.
+ */
+export const position = { isAtRoot: false, isWorkflowCode: false };
 
 /** Calls the engine's `fn` in the empty context. Not for user code: up to Node 22, `enterWith` would change that context permanently. */
 export function atRoot<T, A>(fn: (argument: A) => T, argument: A): T {
@@ -35,12 +38,24 @@ export function detached<T>(fn: () => T): T;
 export function detached<T, A>(fn: (argument: A) => T, argument: A): T;
 export function detached<T>(fn: (argument: unknown) => T, argument?: unknown): T {
   const resource = atRoot(newResource, TYPE);
-  const wasAtRoot = position.isAtRoot;
-  position.isAtRoot = false;
+  const { isAtRoot, isWorkflowCode } = position;
+  position.isAtRoot = position.isWorkflowCode = false;
   try {
     return resource.runInAsyncScope(fn, undefined, argument);
   } finally {
-    position.isAtRoot = wasAtRoot;
+    position.isAtRoot = isAtRoot;
+    position.isWorkflowCode = isWorkflowCode;
+  }
+}
+
+/** Calls application code that may run in a turn and is not workflow code, such as a logger or a schema. The call guard ignores it. */
+export function unguarded<T>(fn: () => T): T {
+  const { isWorkflowCode } = position;
+  position.isWorkflowCode = false;
+  try {
+    return fn();
+  } finally {
+    position.isWorkflowCode = isWorkflowCode;
   }
 }
 

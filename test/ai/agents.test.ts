@@ -34,6 +34,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
       workflows: [workflow],
       replay,
       nonDurableAwait: "error",
+      nonDeterministicCall: "error",
     });
     const result = await runtime.runWorkflow(workflow);
     look?.(runtime);
@@ -379,6 +380,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
       workflows: [keeping, smooth],
       replay: "always",
       nonDurableAwait: "error",
+      nonDeterministicCall: "error",
     });
     const reported: string[] = [];
     runtime.events.on("determinismMismatch", ({ key }) => reported.push(key));

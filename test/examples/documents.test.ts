@@ -14,7 +14,7 @@ import * as postgres from "raftwork/postgres";
 import * as server from "raftwork/server";
 import * as testing from "raftwork/testing";
 import ts from "typescript";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { checkOptions, type RuntimeOptions } from "../../src/runtime/options.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { suiteDirectory } from "../support/directories.ts";
@@ -198,7 +198,11 @@ slowTest("every program compiles, and a compile error is detected", async () => 
 });
 
 test.each(programs.filter(({ runs }) => runs !== ""))("$name runs", async (program) => {
+  // The guard prints its findings in this way, because the nodes have no logger.
+  const warned = vi.spyOn(process, "emitWarning");
+  onTestFinished(() => warned.mockRestore());
   const printed = await run(program);
+  expect(warned.mock.calls.filter(([one]) => one instanceof raftwork.RaftworkError)).toEqual([]);
   for (const text of promised(program)) expect(printed).toContain(text);
 });
 

@@ -89,6 +89,53 @@ test("Jest with CommonJS supports every value with one more line, which the erro
   await expect(project.run("jest", ...args, "rich/without.config.cjs")).rejects.toThrow(line);
 }, 120_000);
 
+/** A test of the guard with fake timers, which come before or after the runtime opens and go before or after it closes. */
+const GUARDED = `
+const nodeCrypto = require("node:crypto");
+const { defineWorkflow } = require("raftwork");
+const { TestRuntime } = require("raftwork/testing");
+
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+  await ctx.step("create", () => Date.now());
+  console.log(nodeCrypto.randomUUID().length);
+  return [Date.now(), new Date().getTime()];
+});
+const globals = () => [Date, Date.now, Math.random, setTimeout, performance.now, process.hrtime, fetch];
+
+test.each(["fake open real close", "fake open close real", "open fake real close", "open fake close real"])("%s", async (order) => {
+  const before = globals();
+  const calls = [];
+  const warn = ({ err }) => calls.push(/calls (.*) at .*test.js:/.exec(err.message)[1]);
+  const logger = { debug() {}, info() {}, warn, error: warn, child: () => logger };
+  let runtime;
+  for (const [at, action] of order.split(" ").entries()) {
+    if (action === "fake") jest.useFakeTimers({ now: 5000 });
+    if (action === "real") jest.useRealTimers();
+    if (action === "open") runtime = await TestRuntime.open({ workflows: [invoice], logger });
+    if (action === "close") await runtime.close();
+    if (at === 1) expect(await runtime.runWorkflow(invoice)).toEqual([5000, 5000]);
+  }
+  expect(calls).toEqual(["crypto.randomUUID()", "Date.now()", "new Date()"]);
+  expect(globals()).toEqual(before);
+});
+`;
+
+test("the guard works with Jest's fake timers, in each file of a process", async () => {
+  await project.write({
+    "guard/jest.config.cjs": "module.exports = { transform: {} };",
+    "guard/one.test.js": GUARDED,
+    "guard/two.test.js": GUARDED,
+  });
+  await project.run(
+    "jest",
+    "--runInBand",
+    "--rootDir",
+    "guard",
+    "--config",
+    "guard/jest.config.cjs",
+  );
+}, 120_000);
+
 test("vitest", async () => {
   const imports = 'import { expect, test } from "vitest";';
   await project.write({ "vitest/rich.test.ts": userTest(imports, RICH, "expect") });

@@ -14,6 +14,7 @@ beforeAll(async () => {
   project = await Project.install(
     "bun@1.5.0",
     "deno@2.9.6",
+    "uuid@14.0.3",
     "typescript@5.9.3",
     "@types/node@20.19.43",
   );
@@ -43,6 +44,41 @@ test.each(ENGINES)(
     expect(await project.run("node", `${name}.mjs`)).toBe(PRINTED);
   },
   300_000,
+);
+
+/** Prints the calls that the guard reports, with their lines. */
+const GUARDED = `import { randomUUID } from "node:crypto";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { v4 } from "uuid";
+const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
+  const ids = [randomUUID()];
+  await ctx.step("create", () => [Date.now(), v4()]);
+  ids.push(v4());
+  await ctx.sleep("10ms");
+  ctx.logger.info({}, "slept");
+  ids.push(new Date());
+  return ids.length;
+});
+const stamp = () => void Date.now();
+const warn = ({ err }) => err && console.log(err.message.replace(/.* calls (.*) at .*:(\\d+):\\d+.*/, "$2 $1"));
+const logger = { debug: stamp, info: stamp, warn, error: warn, child: () => logger };
+const before = Date;
+const runtime = await WorkflowRuntime.open({ dataDir: process.argv[2], workflows: [invoice], logger });
+console.log(await runtime.runWorkflow(invoice), Date === before);
+await runtime.close();
+`;
+
+test.each([["Node", ["node"]], ...ENGINES] as const)(
+  "the guard reports the calls of a workflow function in %s",
+  async (name, [command, ...args]) => {
+    await project.write({ "guarded.mjs": GUARDED });
+    const printed = await project.run(command, ...args, "guarded.mjs", `./guarded-${name}`);
+    // Deno does not update names that were imported from node:crypto. Bun drops the frame of a tail call.
+    const named = name === "Deno" ? "" : "5 crypto.randomUUID()\n";
+    const through = name === "Bun" ? "" : " through uuid";
+    expect(printed).toBe(`${named}7 crypto.randomUUID()${through}\n10 new Date()\n3 true\n`);
+  },
+  120_000,
 );
 
 /** One node of three. The run prints a line in its first step, and then waits for a signal, which a line on stdin sends. */

@@ -114,7 +114,7 @@ describe.each(RELEASES)("the examples of %s", (commit) => {
   let diagnostics = "";
   // The default options apply, as for a user: the test suite's own setting is removed.
   const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
-  const node = (args: string[], more: object = {}): Promise<{ stdout: string }> =>
+  const node = (args: string[], more: object = {}): Promise<{ stdout: string; stderr: string }> =>
     promisify(execFile)(process.execPath, args, {
       cwd: project,
       env: { ...env, CLIENTS_EXAMPLE_DIR: join(project, "clients"), ...more },
@@ -143,10 +143,11 @@ describe.each(RELEASES)("the examples of %s", (commit) => {
     async ({ name, prints, args = [], needsPostgres, needsTsx }) => {
       await using server = needsPostgres === true ? await PostgresServer.start() : null;
       const loader = needsTsx === true ? ["--import", "tsx"] : [];
-      const { stdout } = await node([...loader, `examples/${name}.js`, ...args], {
+      const { stdout, stderr } = await node([...loader, `examples/${name}.js`, ...args], {
         DATABASE_URL: server?.url(),
       });
       expect(stdout).toContain(prints);
+      expect(stdout + stderr).not.toContain("ERR_NON_DETERMINISTIC_CALL");
     },
     TIMEOUT_MS,
   );

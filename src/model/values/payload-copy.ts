@@ -10,6 +10,7 @@ import {
   RaftworkError,
   UnserializableValueError,
 } from "../../errors/index.ts";
+import { unguarded } from "../../util/async-context.ts";
 import { builtInName } from "../../util/built-in.ts";
 import {
   classNameBeside,
@@ -185,7 +186,8 @@ class Copying {
     this.#keysLength = 0;
     this.#take(type.name.length);
     this.#path.push(` (encoded as ${JSON.stringify(type.name)})`);
-    const parts = { [TYPE_KEY]: type.name, value: this.#copied(type.encode(value)) };
+    const encoded = unguarded(() => type.encode(value));
+    const parts = { [TYPE_KEY]: type.name, value: this.#copied(encoded) };
     this.#path.pop();
     typeParts.add(parts);
     return parts;

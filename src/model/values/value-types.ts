@@ -3,6 +3,7 @@
  * are stored: `{ "raftwork:type": name, value: encoded }`.
  */
 import { TypeNotRegisteredError } from "../../errors/index.ts";
+import { unguarded } from "../../util/async-context.ts";
 
 /** Key of the type's name in the stored form of a registered class's instance. */
 export const TYPE_KEY = "raftwork:type";
@@ -69,7 +70,7 @@ export function reviveInstance({ [TYPE_KEY]: typeName, value }: TypeParts): unkn
   const call = `decode of type ${JSON.stringify(typeName)}`;
   let instance: unknown;
   try {
-    instance = type.decode(value);
+    instance = unguarded(() => type.decode(value));
   } catch (cause) {
     throw new TypeError(`${call} threw ${String(cause)}`, { cause });
   }

@@ -322,7 +322,7 @@ export class QueryCalls {
       if (this.#isClosed) return;
       const replayed = new ReplayedRun({
         ...this.#options,
-        settings: { ...settings, verifyDeterminism: "off" },
+        settings: { ...settings, verifyDeterminism: "off", callGuard: undefined },
         run: asActive(ended),
         definition,
         progress: progress.forLastGraphEvents(),

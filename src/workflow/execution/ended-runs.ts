@@ -55,7 +55,11 @@ export class EndedRuns {
     scheduler,
     guard,
   }: Pick<ReplayOptions, "settings" | "scheduler" | "guard">) {
-    this.#options = { settings: { ...settings, verifyDeterminism: "off" }, scheduler, guard };
+    this.#options = {
+      settings: { ...settings, verifyDeterminism: "off", callGuard: undefined },
+      scheduler,
+      guard,
+    };
   }
 
   /** Queries the function of a run as it was just before its end. Rejects if the query throws or the events cannot be read. */

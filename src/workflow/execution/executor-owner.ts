@@ -6,6 +6,7 @@ import type { StepWrapper } from "../../api/interceptors.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { Logger } from "../../util/logger.ts";
+import type { CallGuard } from "./call-guard.ts";
 import type { GraphEventSink } from "./context/graph-support.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { RunMetadata } from "./function-execution.ts";
@@ -22,6 +23,8 @@ export interface ExecutorSettings {
   readonly payloadBytesMax: number;
   /** Whether values that this node can recompute are compared with the committed ones; `sampled`: one run in 16. */
   readonly verifyDeterminism: "always" | "sampled" | "off";
+  /** Reports non-deterministic calls in turns. @defaultValue none */
+  readonly callGuard?: CallGuard | undefined;
   /** @defaultValue none */
   readonly interceptStep?: StepInterceptor | undefined;
   /** The application's interceptors of steps. @defaultValue none */

@@ -329,6 +329,7 @@ export class RunExecutor implements TurnTaker {
     if (this.throws !== null) this.checkThrows();
     if (this.#state !== "ready") return;
     this.#state = "turn";
+    this.settings.callGuard?.start(this);
     const evaluated = this.#evaluated;
     if (evaluated !== null) {
       this.#evaluated = null;
@@ -360,7 +361,9 @@ export class RunExecutor implements TurnTaker {
     this.#state = "evaluating";
     // Without the marker, the code after it would have run in this turn, so its answer comes first.
     const isAsking = this.#patches?.isOpen === true && this.call.rules.answersMarkersFirst;
+    if (this.#conditions !== null) this.settings.callGuard?.start(this);
     this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
+    this.settings.callGuard?.stop(this);
     if (this.#evaluated === null && this.fork !== null && !this.#halted)
       this.#kept = this.fork.take();
     // A predicate may have caused its own run to be dropped, or a fork may be blocked.

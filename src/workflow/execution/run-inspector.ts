@@ -126,10 +126,13 @@ interface CallSite {
 const FRAMES = 3;
 
 /** Captures the stack above `callee`. */
-export function captureCallSite(callee: (...args: never[]) => unknown): CallSite {
+export function captureCallSite(
+  callee: (...args: never[]) => unknown,
+  frames: number = FRAMES,
+): CallSite {
   const site: CallSite = {};
   const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = FRAMES;
+  Error.stackTraceLimit = frames;
   Error.captureStackTrace(site, callee);
   Error.stackTraceLimit = stackTraceLimit;
   return site;
@@ -153,7 +156,7 @@ export function describeThrown(error: unknown): { text: string; location: string
 }
 
 /** Returns file, line and column of each frame. Source maps may change the paths of this folder's files too. */
-function locationsOf(site: CallSite | null): string[] {
+export function locationsOf(site: CallSite | null): string[] {
   const frames = textOf(site)
     .split("\n")
     .filter((line) => /^\s*at /.test(line));
