@@ -25,6 +25,8 @@ const BUNDLES = [
     chunk: "raftwork",
   },
   { input: { entry: "src/runtime/thread/entry.ts" }, chunk: "thread" },
+  // A linter loads nothing else of the package.
+  { input: { eslint: "src/eslint/index.ts" }, chunk: "eslint" },
 ];
 
 /** The modules that a client shares with a node. With their imports they form a file that both load, so each error class exists once. */

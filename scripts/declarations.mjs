@@ -19,6 +19,7 @@ const ENTRIES = [
   ["client", "client/index.d.ts"],
   ["ai", "ai/index.d.ts", ["ai"]],
   ["postgres", "postgres/index.d.ts"],
+  ["eslint", "eslint/index.d.ts"],
 ];
 
 /** One file that the compiler has emitted, with its declarations, imports and exports. */

@@ -21,6 +21,7 @@ const LAYERS: Readonly<Record<string, number>> = {
   gen: 0,
   raft: 1,
   model: 1,
+  eslint: 1,
   machine: 2,
   storage: 2,
   transport: 2,

@@ -10,11 +10,12 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const run = promisify(execFile);
 
 async function example(name: string, environment: NodeJS.ProcessEnv = {}): Promise<string> {
-  const { stdout } = await run(process.execPath, ["--import", "tsx", `examples/${name}`], {
+  const { stdout, stderr } = await run(process.execPath, ["--import", "tsx", `examples/${name}`], {
     cwd: root,
     env: { ...process.env, ...environment },
     timeout: 30_000,
   });
+  expect(stderr).not.toContain("ERR_NON_DETERMINISTIC_CALL");
   return stdout;
 }
 
@@ -270,4 +271,10 @@ test("25: a replay names the runs that changed code would break, and its lines",
 
 test("26: the test on a cluster passes with each seed", async () => {
   expect(await example("26-crash-test.ts")).toMatch(/\bpass 2\n/);
+});
+
+test("35: the guard blocks a run with a random id before its first step", async () => {
+  expect(await example("35-mistakes.ts")).toMatch(
+    /^blocked: Workflow "invoice" calls crypto\.randomUUID\(\) at .*35-mistakes\.ts:17:\d+, .* use ctx\.uuid\(\)\n$/,
+  );
 });

@@ -1,0 +1,170 @@
+/** Finds workflow functions, contexts and steps in an ESTree syntax tree, without type information. ESLint and oxlint give the same tree. */
+
+/** The fields of nodes that the rules read. */
+export interface Node {
+  readonly type: string;
+  readonly parent: Node | null;
+  readonly name?: string;
+  /** A node in a property, and a primitive in a literal. */
+  readonly value?: unknown;
+  readonly computed?: boolean;
+  readonly params?: readonly Node[];
+  readonly arguments?: readonly Node[];
+  readonly elements?: readonly (Node | null)[];
+  readonly properties?: readonly Node[];
+  readonly types?: readonly Node[];
+}
+
+type Child =
+  | ("id" | "init" | "key" | "value" | "left" | "right" | "argument" | "callee" | "object")
+  | ("property" | "expression" | "source" | "imported" | "typeAnnotation" | "typeName");
+
+interface Variable {
+  readonly defs: readonly { readonly name: Node }[];
+  readonly references: readonly { readonly identifier: Node }[];
+}
+
+interface Scope {
+  readonly upper: Scope | null;
+  readonly set: ReadonlyMap<string, Variable>;
+}
+
+/** The linter's view of a file. */
+export interface Source {
+  getScope(node: Node): Scope;
+}
+
+/** Where code runs. `other` is a function that may be called from anywhere. */
+export type Place = "workflow" | "step" | "other";
+
+const FUNCTION = /^(ArrowFunctionExpression|Function(Expression|Declaration))$/;
+const WRAPPER = /^(Chain|TS(As|Satisfies|NonNull))Expression$/;
+const CONTEXT_TYPE = /^((Typed)?WorkflowContext|GraphFlowContext|ContextOf)$/;
+const DEFINES = /^(define|register)Workflow$/;
+/** Context methods whose functions get a context, and those whose functions run as steps. */
+const NESTS = /^(scope|map|saga|onSignal|onUpdate)$/;
+const STEPS = /^(step|replicatedVar|addCompensation)$/;
+/** Callees that run a function at once. */
+const INLINE =
+  /^(Promise|condition|from|map|flatMap|forEach|filter|find|some|every|reduce|sort|toSorted)$/;
+
+/** Returns a child of a node, without the casts around it. */
+export function child(node: Node | null | undefined, field: Child): Node | undefined {
+  const found = (node as Partial<Record<Child, Node | null>> | undefined)?.[field] ?? undefined;
+  return found !== undefined && WRAPPER.test(found.type) ? child(found, "expression") : found;
+}
+
+/** Returns the name of an identifier, or the key of a member or property; "" for anything else. */
+export function nameOf(node: Node | null | undefined): string {
+  const key = child(node, "property") ?? child(node, "key");
+  if (key === undefined) return node?.name ?? "";
+  if (typeof key.value === "string") return key.value;
+  return node?.computed === true ? "" : (key.name ?? "");
+}
+
+function variableOf(source: Source, identifier: Node | undefined): Variable | undefined {
+  if (identifier?.type !== "Identifier") return undefined;
+  for (let scope: Scope | null = source.getScope(identifier); scope !== null; scope = scope.upper) {
+    const variable = scope.set.get(nameOf(identifier));
+    if (variable !== undefined) return variable;
+  }
+  return undefined;
+}
+
+/** Returns the identifier that declares a variable; undefined for a global. */
+export function declarationOf(source: Source, identifier: Node | undefined): Node | undefined {
+  return variableOf(source, identifier)?.defs[0]?.name;
+}
+
+/** Returns the method's name if `call` is a call on a workflow context; otherwise "". */
+export function contextMethod(source: Source, call: Node | null | undefined): string {
+  const callee = child(call, "callee");
+  const parameter = declarationOf(source, child(callee, "object"));
+  if (parameter === undefined) return "";
+  const fn = parameter.parent;
+  const isContext =
+    hasContextType(parameter) || (fn?.params?.[0] === parameter && getsContext(source, fn));
+  return isContext ? nameOf(callee) : "";
+}
+
+function hasContextType(parameter: Node): boolean {
+  const type = child(child(parameter, "typeAnnotation"), "typeAnnotation");
+  return (type?.types ?? [type]).some((one) => {
+    const name = child(one, "typeName");
+    return CONTEXT_TYPE.test(nameOf(child(name, "right") ?? name));
+  });
+}
+
+/** Returns the nodes that receive a function: its parent, or the parents of the references to its name. */
+function receiversOf(source: Source, fn: Node): Node[] {
+  const named = fn.type === "FunctionDeclaration" ? fn : fn.parent;
+  const id = /^(FunctionDeclaration|VariableDeclarator)$/.test(named?.type ?? "")
+    ? child(named, "id")
+    : undefined;
+  const uses = variableOf(source, id)?.references.map(({ identifier }) => identifier) ?? [fn];
+  return uses.flatMap((use) => (child(use.parent, "callee") === use ? [] : (use.parent ?? [])));
+}
+
+/** Functions that are being examined. One may be passed to a call inside itself. */
+const visiting = new Set<Node>();
+
+/** Whether Raftwork calls a function with a context as its first argument. */
+function getsContext(source: Source, fn: Node): boolean {
+  if (visiting.has(fn)) return false;
+  visiting.add(fn);
+  const gets = receiversOf(source, fn).some((receiver) => {
+    const key = receiver.type === "Property" ? nameOf(receiver) : "";
+    const call = key === "handle" ? receiver.parent?.parent : receiver;
+    if (key === "flow" || DEFINES.test(nameOf(child(call, "callee")))) return true;
+    return NESTS.test(nameOf(child(call, "callee"))) && contextMethod(source, call) !== "";
+  });
+  visiting.delete(fn);
+  return gets;
+}
+
+/** Whether a function is passed to a step: itself, in the options, or through a wrapper such as a transaction. */
+function isStep(source: Source, fn: Node): boolean {
+  return receiversOf(source, fn).some((receiver) => {
+    let node: Node | null = receiver;
+    for (let from = fn; node !== null && !FUNCTION.test(node.type); from = node, node = node.parent)
+      if (STEPS.test(contextMethod(source, node))) return node.arguments?.[0] !== from;
+    return false;
+  });
+}
+
+/** Returns where the nearest function around a node runs. With `isDirect`, a function that may be called later ends the search. */
+export function placeOf(source: Source, node: Node, isDirect = false): Place {
+  for (let fn = node.parent; fn !== null; fn = fn.parent ?? null) {
+    if (!FUNCTION.test(fn.type)) continue;
+    if (fn.params?.some(hasContextType) === true || getsContext(source, fn)) return "workflow";
+    if (isStep(source, fn)) return "step";
+    const callee = child(fn.parent, "callee");
+    if (isDirect && callee !== fn && !INLINE.test(nameOf(callee))) break;
+  }
+  return "other";
+}
+
+/** Returns an expression's path from a global or a module, such as `Math.random` or `uuid.v4`; "" if it has none. */
+export function pathOf(source: Source, node: Node | undefined): string {
+  if (node?.type === "MemberExpression") return joined(pathOf(source, child(node, "object")), node);
+  if (nameOf(child(node, "callee")) === "require") return moduleName(node?.arguments?.[0]);
+  if (node?.type !== "Identifier") return "";
+  const declaration = declarationOf(source, node);
+  if (declaration === undefined) return nameOf(node);
+  const { parent } = declaration;
+  if (parent?.type.startsWith("Import") === true) {
+    const [module, name] = [moduleName(child(parent.parent, "source")), child(parent, "imported")];
+    return name === undefined ? module : joined(module, name);
+  }
+  const init = child(parent?.type === "Property" ? parent.parent?.parent : parent, "init");
+  if (nameOf(child(init, "callee")) !== "require") return "";
+  return parent?.type === "Property" ? joined(pathOf(source, init), parent) : pathOf(source, init);
+}
+
+function joined(path: string, member: Node): string {
+  return path === "" ? "" : `${path}.${nameOf(member)}`;
+}
+
+function moduleName(literal: Node | undefined): string {
+  return typeof literal?.value === "string" ? literal.value.replace(/^node:|\/.*/g, "") : "";
+}

@@ -1,0 +1,85 @@
+/** Goal: the built plugin reports mistakes, and nothing else, in ESLint and in oxlint. Method: both run with the configurations of the example. */
+import { execFile } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { ESLint } from "eslint";
+import { describe, expect, test } from "vitest";
+import { examplesOf, programsOf, root } from "../examples/programs.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+
+/** Returns the findings in a folder as `file:line rule`. */
+type Lint = (folder: string) => Promise<string[]>;
+
+const eslint: Lint = async (cwd) => {
+  const overrideConfigFile = join(root, "examples/lint/eslint.config.mjs");
+  const results = await new ESLint({ cwd, overrideConfigFile }).lintFiles(".");
+  return results.flatMap(({ filePath, messages }) =>
+    messages.map(
+      ({ line, ruleId, message }) => `${basename(filePath)}:${line} ${ruleId ?? message}`,
+    ),
+  );
+};
+
+const oxlint: Lint = async (cwd) => {
+  const config = join(root, "examples/lint/oxlint.json");
+  const args = [
+    join(root, "node_modules/oxlint/bin/oxlint"),
+    "-c",
+    config,
+    "-A",
+    "correctness",
+    "-f",
+    "json",
+  ];
+  const output = await new Promise<string>((resolve) => {
+    execFile(process.execPath, args, { cwd }, (_error, stdout) => resolve(stdout));
+  });
+  const { diagnostics } = JSON.parse(output) as {
+    diagnostics: {
+      code?: string;
+      message: string;
+      filename: string;
+      labels: { span: { line: number } }[];
+    }[];
+  };
+  return diagnostics.map(
+    ({ code, message, filename, labels }) =>
+      `${basename(filename)}:${labels[0]?.span.line} ${code?.replace(/\((.*)\)/, "/$1") ?? message}`,
+  );
+};
+
+function filesIn(folder: string, suffix: string): string[] {
+  return readdirSync(join(root, folder), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(suffix))
+    .map((name) => `${folder}/${name}`);
+}
+
+describe.each([
+  ["ESLint", eslint],
+  ["oxlint", oxlint],
+])("%s", (_name, lint) => {
+  test("reports the marked lines, and no others", async () => {
+    const code = readFileSync(join(root, "test/eslint/cases.txt"), "utf8");
+    const expected = code.split("\n").flatMap((text, at) => {
+      const rule = /\/\/ (no-[a-z-]+)\s*$/.exec(text)?.[1];
+      return rule === undefined ? [] : [`cases.ts:${at + 1} raftwork/${rule}`];
+    });
+    const folder = temporaryDirectory();
+    await writeFile(join(folder, "cases.ts"), code);
+    expect((await lint(folder)).sort()).toEqual(expected.sort());
+  });
+
+  test("is silent on the examples, and on the programs of the guide and of doc comments", async () => {
+    const pages = ["README.md", "docs/SKILL.md", ...filesIn("docs/guide", ".md")];
+    const programs = [
+      ...pages.flatMap(programsOf),
+      ...filesIn("src/api", ".ts").flatMap(examplesOf),
+    ];
+    expect(programs.length).toBeGreaterThan(100);
+    const folder = temporaryDirectory();
+    for (const { name, code } of programs)
+      await writeFile(join(folder, `${name.replace(/\W/g, "-")}.ts`), code);
+    expect([...(await lint(folder)), ...(await lint(join(root, "examples")))]).toEqual([]);
+  });
+});
