@@ -213,8 +213,14 @@ export function defineWorkflow<
   };
   const definition: WorkflowDefinition<Input, Output, S, Q, U> = Object.freeze({ name, version });
   definitions.set(definition, details);
+  const site = {};
+  Error.captureStackTrace(site, defineWorkflow);
+  definitionSites.set(fn, site);
   return definition;
 }
+
+/** The stack of the `defineWorkflow` call of each workflow function, for error messages. */
+export const definitionSites: WeakMap<object, { readonly stack?: string }> = new WeakMap();
 
 /** Returns the internals of a definition; undefined if this package's `defineWorkflow` did not create it. */
 export function definitionDetails(definition: unknown): DefinitionDetails | undefined {

@@ -37,6 +37,14 @@ export function withOrderAdvice(error: unknown, fn: AnyFunction): unknown {
   return isSwapped ? new TypeError(`${message}; ${ORDER_ADVICE}`, { cause: error }) : error;
 }
 
+/** Returns an error with advice if it comes from a method that was taken off the context, as in `async ({ step }) => …`. */
+export function withContextAdvice(error: unknown): unknown {
+  const message = isInstance(error, TypeError) ? failureOf(error).message : "";
+  if (!message.includes("#executor")) return error;
+  const advice = "write ctx.step(…), because the methods of the context cannot be destructured";
+  return new TypeError(`${message}; ${advice}`, { cause: error });
+}
+
 function sourceOf(fn: AnyFunction): string {
   return Function.prototype.toString.call(fn);
 }

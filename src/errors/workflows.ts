@@ -224,14 +224,19 @@ export class NonDurableAwaitError extends RaftworkError {
   readonly code = "ERR_NON_DURABLE_AWAIT";
   readonly retryable = false;
 
-  constructor({
-    workflowId,
-    lastKey,
-    lastCall,
-  }: { workflowId: string; lastKey: string | null; lastCall?: string | null }) {
+  constructor(found: {
+    workflowId: string;
+    lastKey: string | null;
+    lastCall?: string | null;
+    definition?: string;
+    /** File, line and column of the definition, for a function that has made no context call. */
+    definedAt?: string | null;
+  }) {
+    const { workflowId, lastKey, lastCall, definition, definedAt } = found;
     super(
-      `Workflow ${JSON.stringify(workflowId)} awaits something that is not a context call` +
-        `${lastKey === null ? "" : `, after operation ${lastKey}`}: put it into ctx.step()${lastCallOf(lastCall)}`,
+      `Workflow ${JSON.stringify(workflowId)}${definition ? ` (${definition})` : ""} awaits something that is not a context call` +
+        `${lastKey === null ? "" : `, after operation ${lastKey}`}: use ctx.sleep() for a timer, and put anything else into ctx.step()` +
+        (lastCallOf(lastCall) || (definedAt ? `; the function is defined at ${definedAt}` : "")),
     );
   }
 }

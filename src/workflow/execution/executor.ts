@@ -101,6 +101,8 @@ export class RunExecutor implements TurnTaker {
   fork: ForkMemory | null = null;
   /** Null until the function, a handler or a saga throws. */
   throws: OpenThrows | null = null;
+  /** Waits that may never have been awaited; null if there are none. */
+  #waits: Operation[] | null = null;
   /** No more events will be fed: see `runToEnd`. */
   #hasAllEvents = false;
   #now = 0;
@@ -380,6 +382,7 @@ export class RunExecutor implements TurnTaker {
       // That may have blocked the run.
       if (this.#halted) return;
     }
+    if (this.#waits !== null) this.#waits = this.#inspector.checkWaits(this.#waits);
     const taken = this.operations.takeCreated();
     const created = this.consumedThrough > this.#cancelSeq ? taken : this.#aroundCancel(taken);
     // A guess must not abort the attempts of a worker: they are reported once it is confirmed.
@@ -545,6 +548,7 @@ export class RunExecutor implements TurnTaker {
     if (isRacing && this.call.rules.tracksAllRaces) this.operations.trackSteps();
     this.operations.add(operation);
     this.fork?.created(operation);
+    if (isRacing) (this.#waits ??= []).push(operation);
     if (isRacing && this.call.rules.reachesLastHandlers) this.continuation.waitStarted();
     if (this.#state === "waitingForKey") this.#wake();
     return operation;

@@ -10,7 +10,7 @@
 import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { Metadata } from "../../api/description.ts";
 import { decodeMetadata } from "../../api/metadata.ts";
-import { withOrderAdvice } from "../../api/parameter-order.ts";
+import { withContextAdvice, withOrderAdvice } from "../../api/parameter-order.ts";
 import type { CancelledError } from "../../errors/index.ts";
 import type { HistoryLimits } from "../../model/base/limits.ts";
 import type { ReplayRules } from "../../model/base/replay-rules.ts";
@@ -61,7 +61,7 @@ export class FunctionExecution {
   /** The value that the function was called with. */
   input: unknown = undefined;
   readonly #executor: RunExecutor;
-  readonly #fn: AnyWorkflowFn;
+  readonly fn: AnyWorkflowFn;
   readonly #root: Scope;
   #attributes: RunAttributes | null = null;
   #state: RunState = NOT_STARTED;
@@ -75,7 +75,7 @@ export class FunctionExecution {
 
   constructor(executor: RunExecutor, { fn, root }: { fn: AnyWorkflowFn; root: Scope }) {
     this.#executor = executor;
-    this.#fn = fn;
+    this.fn = fn;
     this.#root = root;
   }
 
@@ -194,7 +194,7 @@ export class FunctionExecution {
       this.#executor.setMetadata({ own: start.metadata && shown, shown, startsNoHandler });
     }
     // An async function does not throw synchronously, and its promise is native.
-    this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
+    this.fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
   }
 
   /** Handles a Cancel event. It ends a run whose function has not been called. */
@@ -264,7 +264,7 @@ export class FunctionExecution {
   /** Fails the run without waiting for its function or other handlers, unless the handler was cancelled with the run or an enclosing scope. */
   handlerFailed(error: unknown, scope: Scope): void {
     if (this.#state.type === "ended" || !this.#executor.isActing()) return;
-    const ending = this.#encode({ type: "threw", error });
+    const ending = this.#encode({ type: "threw", error: withContextAdvice(error) });
     const causes = this.#causes;
     if (ending.type === "RunFail" && ending.kind === "cancelled") {
       this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
@@ -286,7 +286,7 @@ export class FunctionExecution {
   };
 
   readonly #threw = (error: unknown): void => {
-    const advised = withOrderAdvice(error, this.#fn);
+    const advised = withOrderAdvice(withContextAdvice(error), this.fn);
     if (this.#executor.continuation.next === null) this.#executor.threw(error);
     this.#functionEnded({ type: "threw", error: advised });
   };

@@ -1,4 +1,5 @@
 /** RunInspector checks that a run's function does on this node what its history records, and builds the errors for when it does not. */
+import { definitionSites } from "../../api/definition.ts";
 import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
@@ -6,12 +7,17 @@ import type { RunEvent } from "../../model/history-event.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { ExecutorOwner } from "./executor-owner.ts";
 import type { Operation } from "./operation.ts";
+import { isUnused } from "./promise-listeners.ts";
 import { type FunctionEnding, outcomeOfEnd } from "./run-ending.ts";
 import { compareOutcomes } from "./verification.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
 /** With `verifyDeterminism: "sampled"`, one run in this many is verified. */
 const SAMPLE = 16;
+/** Matches the keys of `ctx.sleep`, `ctx.sleepUntil` and `ctx.waitForSignal`. */
+const WAIT_KEY = /(?:^|\/)(?:sleep#|signal:)[^/]*$/;
+/** Maximum number of waits without a listener that are kept from one turn to the next. */
+const UNUSED_WAITS_MAX = 16;
 
 /** Checks one run on this node. */
 export class RunInspector {
@@ -82,9 +88,26 @@ export class RunInspector {
 
   /** Builds the error for a function that awaits something that cannot be replayed. */
   nonDurableAwait(): NonDurableAwaitError {
-    const { workflowId } = this.#executor.run;
-    const { lastKey } = this.#executor.operations;
-    return new NonDurableAwaitError({ workflowId, lastKey, lastCall: this.lastCall });
+    const { run, operations, call } = this.#executor;
+    return new NonDurableAwaitError({
+      workflowId: run.workflowId,
+      lastKey: operations.lastKey,
+      lastCall: this.lastCall,
+      definition: `${run.workflowName} version ${run.workflowVersion}`,
+      definedAt: describeCallSite(definitionSites.get(call.fn) ?? null),
+    });
+  }
+
+  /** Called after a turn. Returns the waits that nothing has awaited so far, or warns of them if the run ends without a failure. */
+  checkWaits(waits: readonly Operation[]): Operation[] | null {
+    const { ending, isLive } = this.#executor;
+    const unused = waits.filter(({ key, promise }) => isUnused(promise) && WAIT_KEY.test(key));
+    if (ending === null) return unused.length === 0 ? null : unused.slice(0, UNUSED_WAITS_MAX);
+    if (unused.length > 0 && isLive && ending.type !== "RunFail") {
+      const message = "the function returned without awaiting these calls, so they delayed nothing";
+      this.#owner.warned(this.#executor, { message, keys: unused.map(({ key }) => key) });
+    }
+    return null;
   }
 
   /** Warns of a non-durable await, once per executor. */

@@ -6,6 +6,7 @@
  * function was called, or that is exclusive, on the leader when the update's turn comes; that verdict is in the history.
  */
 import { optionsObject } from "../../../api/options.ts";
+import { withContextAdvice } from "../../../api/parameter-order.ts";
 import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../../errors/index.ts";
 import type { Outcome, Update } from "../../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../../model/failure.ts";
@@ -181,7 +182,7 @@ async function outcomeOf(
       executor.call.rules.waitsForCleanUp && executor.operations.root.cancelledBy !== null;
     const failedSaga = isCancelled ? failedSagaIn(error) : null;
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
-    const failure = failureOf(error);
+    const failure = failureOf(withContextAdvice(error));
     return { outcome: { type: "failure", failure }, thrown: executor.threw(error) };
   }
 }

@@ -1,0 +1,94 @@
+/** Goal: the mistakes of a first workflow are named, with what to write instead. Method: each is made once, beside its correct neighbours. */
+import { setTimeout as delay } from "node:timers/promises";
+import { defineWorkflow } from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { type Context, workflowOf } from "../support/workflows.ts";
+
+type Body = (ctx: Context) => Promise<unknown>;
+
+const pay: Body = (ctx) => ctx.step("pay", () => 1);
+const forgets =
+  (wait: Body): Body =>
+  (ctx) => {
+    void wait(ctx);
+    return pay(ctx);
+  };
+
+const WAITS: readonly { name: string; body: Body; keys: string[] }[] = [
+  { name: "a sleep", body: forgets((ctx) => ctx.sleep("1d")), keys: ["sleep#0"] },
+  {
+    name: "a wait for a signal",
+    body: forgets((ctx) => ctx.waitForSignal("ok")),
+    keys: ["signal:ok#0"],
+  },
+  {
+    name: "a sleep in a scope that is over before the run",
+    body: (ctx) =>
+      ctx
+        .scope(
+          "a",
+          forgets((inner) => inner.sleep("1s")),
+        )
+        .then(() => ctx.sleep("1d")),
+    keys: ["a#0/sleep#0"],
+  },
+  {
+    name: "the losers of a race",
+    body: (ctx) => Promise.race([ctx.sleep("1d"), ctx.waitForSignal("ok"), pay(ctx)]),
+    keys: [],
+  },
+  {
+    name: "a deadline that is awaited later",
+    body: async (ctx) => {
+      const deadline = ctx.sleep("1d");
+      await pay(ctx);
+      await deadline;
+    },
+    keys: [],
+  },
+];
+
+describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
+  test.each(WAITS)("$name: a warning names $keys", async ({ body, keys }) => {
+    const lines: LogLine[] = [];
+    const options = { workflows: [workflowOf(body)], replay, logger: recordingLogger(lines) };
+    await using runtime = await TestRuntime.open(options);
+    await runtime.runWorkflow("w");
+    const warnings = lines.filter(({ message }) => message.includes("without awaiting"));
+    expect(warnings.flatMap(({ fields }) => fields["keys"])).toEqual(keys);
+  });
+});
+
+test("a timer as the first await is reported with workflow, line and ctx.sleep", async () => {
+  const line = Number(/:(\d+):\d+\)?$/.exec(new Error().stack?.split("\n")[1] ?? "")?.[1]) + 1;
+  const remind = defineWorkflow({ name: "remind", version: 2 }, async () => delay(1));
+  await using runtime = await TestRuntime.open({ workflows: [remind] });
+  const run = await runtime.startWorkflow(remind);
+  await runtime.sleep("1s");
+  expect((await run.describe()).blockedBy).toMatch(
+    new RegExp(`remind version 2.*ctx.sleep.*ctx.step.*first-mistakes.test.ts:${line}:`),
+  );
+});
+
+// oxlint-disable-next-line typescript/unbound-method -- the mistake under test
+const destructures: Body = async ({ step }) => step("pay", () => 1);
+
+test.each(["function", "signal", "update"] as const)(
+  "a destructured context in a %s says what to write",
+  async (where) => {
+    const workflow = workflowOf(async (ctx) => {
+      if (where === "function") await destructures(ctx);
+      ctx.onSignal("call", async (inner) => void (await destructures(inner)));
+      ctx.onUpdate("call", { handle: destructures });
+      await ctx.sleep("1d");
+    });
+    await using runtime = await TestRuntime.open({ workflows: [workflow] });
+    const run = runtime.getRun((await runtime.startWorkflow(workflow)).workflowId);
+    if (where === "signal") await run.signal("call");
+    const error = await errorOf(where === "update" ? run.update("call") : run.waitForCompletion());
+    expect(String(error)).toContain("write ctx.step(…), because the methods of the context cannot");
+  },
+);
