@@ -12,6 +12,16 @@ groups:
           summary: No node is the leader, so nothing runs
           description: Start the nodes that are down, or repair the network. /health of a node names the cause.
 
+      # A stalled leader may hand over, and the next one takes stallTimeout to report the same cause.
+      - alert: RaftworkStalled
+        expr: max by (job, reason) (max_over_time(raftwork_stalled_seconds[1m])) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Work is due and does not move ({{ $labels.reason }})"
+          description: The leader's log has the line "work is stalled", with the cause and a run that waits.
+
       # Blocked runs have their own rule.
       - alert: RaftworkRunsNeedAttention
         expr: sum by (job, reason) (raftwork_runs_needing_look{reason!="blocked"}) > 0

@@ -27,6 +27,7 @@ export type {
   LeaveOptions,
   MemberRole,
   MemberStats,
+  Stall,
   TransferOptions,
 } from "./api/cluster.ts";
 /** Workflow and step contexts. */
@@ -78,6 +79,7 @@ export type {
   RunSummary,
   ScheduleDescription,
   ScheduledRun,
+  StepWait,
   UnconsumedSignal,
   UnhandledMessage,
 } from "./api/description.ts";

@@ -97,6 +97,25 @@ export interface MemberStats extends ClusterMember {
 /** The cluster with the statistics of each member. */
 export interface ClusterStats extends ClusterInfo {
   readonly members: readonly MemberStats[];
+  /** Present while the leader has work that is due and has not moved for `stallTimeout`. */
+  readonly stalled?: Stall;
+}
+
+/** Work that is due and does not move. */
+export interface Stall {
+  readonly reason:
+    | "commit"
+    | "lease"
+    | "draining"
+    | "delivery"
+    | "replay"
+    | "dispatch"
+    | "timer"
+    | "label";
+  /** The reason as a sentence. */
+  readonly description: string;
+  /** How long the leader has seen it, in ms. */
+  readonly forMs: number;
 }
 
 /** Options for leaving the cluster. */

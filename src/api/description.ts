@@ -80,6 +80,41 @@ export interface RunSummary {
   readonly leaderNodeId: string | null;
 }
 
+/**
+ * Why the leader has not started a step that is due.
+ *
+ * - `queue`, `worker`: a step queue, or every node that may run the step, has no capacity.
+ * - `label`: no node with the step's label is reachable and able to run it.
+ * - `graph`: its graph does not let the node start.
+ * - `clusterHeld`: the cluster is held after a restore.
+ * - `isolation`: it was in flight at several crashes, and such steps start one at a time.
+ * - `draining`: the leader is about to stop or to transfer leadership.
+ * - `lease`: the leader has not heard from a majority recently.
+ * - `log`: results wait for capacity in the log.
+ * - `replay`, `decision`, `cancellation`, `ending`: its run first replays its history, records a marker or handles its first updates,
+ *   handles a cancellation, or commits its end.
+ * - `dispatch`: nothing stops it, and the leader is about to start it.
+ */
+export type StepWait = (typeof STEP_WAITS)[number];
+
+/** The values of {@link StepWait}. */
+export const STEP_WAITS = [
+  "queue",
+  "worker",
+  "label",
+  "graph",
+  "clusterHeld",
+  "isolation",
+  "draining",
+  "lease",
+  "log",
+  "replay",
+  "decision",
+  "cancellation",
+  "ending",
+  "dispatch",
+] as const;
+
 /** One operation that a run waits for. */
 export interface PendingOperation {
   /** Operation key, such as `step:charge#0`. */
@@ -92,6 +127,8 @@ export interface PendingOperation {
   readonly nextAttemptAt: number | null;
   /** Error of the last failed attempt. */
   readonly lastError: string | null;
+  /** Why a step that is due has not started. Only `describe()` has it, and only if the leader answers. Absent in a paused run. */
+  readonly waitingFor?: StepWait | undefined;
 }
 
 /** A run that was forked from another one. */

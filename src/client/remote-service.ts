@@ -255,12 +255,13 @@ export class RemoteService implements api.WorkflowService {
     const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
     this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
     const pendingOperations = run.pendingOperations.map(
-      ({ key, kind, attempt, nextAttemptAt, lastError }) => ({
+      ({ key, kind, attempt, nextAttemptAt, lastError, waitingFor }) => ({
         key,
         kind,
         attempt,
         nextAttemptAt,
         lastError,
+        ...(waitingFor && { waitingFor }),
       }),
     );
     const { blockedBy, queue, forkedFrom, forkedTo } = run;

@@ -40,6 +40,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["nonDeterministicCall", "choice"],
   ["turnTimeout", "duration"],
   ["onStuckTurn", "choice"],
+  ["stallTimeout", "duration"],
   ["idleEviction", "duration"],
   ["maxResidentRuns", "number"],
   ["maxResidentBytes", "bytes"],

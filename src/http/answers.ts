@@ -726,6 +726,10 @@ export interface ClusterAnswer {
   readonly held?:
     | { readonly backupTime: number; readonly dueHandlers?: number | undefined }
     | undefined;
+  /** Present while work that is due does not move. */
+  readonly stalled?:
+    | { readonly reason: string; readonly description: string; readonly forMs: number }
+    | undefined;
   /** Present if the log is in a database. `isReachable` is false while the node that responds cannot write to it. */
   readonly database?: { readonly isReachable: boolean } | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */

@@ -63,7 +63,7 @@ export type RetryDecision =
   | { readonly type: "fail"; readonly reason: RetryEnd; readonly thrown: unknown };
 
 /**
- * Thrown by a step to set the delay before its retry. It counts as an attempt.
+ * Thrown by a step to set the delay before its retry. It counts as an attempt, unless `usesAttempt` is false.
  *
  * It overrides `nonRetryableErrors`, `shouldRetry` and the policy's delays, but not `maximumAttempts` or `maximumDuration`.
  *
@@ -76,12 +76,23 @@ export class RetryAfter extends RaftworkError {
   readonly retryable = true;
   /** Delay before the next attempt, in ms. */
   readonly delayMs: number;
+  /** False if the attempt does not count towards `maximumAttempts`; otherwise absent. */
+  declare readonly usesAttempt?: false;
 
   /** The delay until a time in the past is 0. @throws {InvalidArgumentError} if `delay` is not a duration. */
-  constructor(delay: Duration, options: RaftworkErrorOptions = {}) {
+  constructor(
+    delay: Duration,
+    options: RaftworkErrorOptions & { readonly usesAttempt?: boolean | undefined } = {},
+  ) {
+    const { usesAttempt = true } = options;
+    if (typeof usesAttempt !== "boolean") {
+      const field = "RetryAfter usesAttempt";
+      throw new InvalidArgumentError({ field, expected: "a boolean", found: shown(usesAttempt) });
+    }
     const delayMs = parseTimeLeft(delay, "RetryAfter delay");
     super(`Try again in ${delayMs} ms`, options);
     this.delayMs = delayMs;
+    if (!usesAttempt) this.usesAttempt = false;
   }
 }
 

@@ -10,7 +10,7 @@ import { checkFlag, optionsObject } from "../api/options.ts";
 import { callBounds } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
-import type { IntervalTimer } from "../cluster/interval-timer.ts";
+import { IntervalTimer } from "../cluster/interval-timer.ts";
 import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
@@ -49,6 +49,8 @@ export interface ExecutionOptions {
   readonly nonDeterministicCall?: "warn" | "error" | "off" | undefined;
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
+  /** @defaultValue 15 s */
+  readonly stallTimeoutMs?: number | undefined;
   readonly maxResidentRuns: number;
   /** Maximum total history size of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
@@ -150,6 +152,7 @@ export class NodeCore {
   readonly #onStopped: (() => Promise<void>) | undefined;
   readonly #reachability: IntervalTimer;
   #divergedRuns: IntervalTimer | null = null;
+  #progressChecks: IntervalTimer | null = null;
   #group: WorkflowGroup | null = null;
   #client: RunClient | null = null;
   #failure: Error | null = null;
@@ -358,6 +361,7 @@ export class NodeCore {
     this.#isStopped = true;
     this.#reachability.stop();
     this.#divergedRuns?.stop();
+    this.#progressChecks?.stop();
     this.#group?.stop(new RuntimeClosedError()).catch((error: unknown) => {
       this.logger.debug({ err: error }, "the workflows of an abandoned node did not stop cleanly");
     });
@@ -422,6 +426,7 @@ export class NodeCore {
     await this.#group.opened;
     if (this.#failure !== null) throw this.#failure;
     await host.start(this.#group);
+    this.#watchProgress(this.#group, options.housekeeping ?? scheduler);
     if (host.link === null) return;
     this.#reachability.start();
     this.#divergedRuns = watchDivergedRuns({
@@ -431,6 +436,18 @@ export class NodeCore {
       transfer: (to) => host.admin.transfer({ to }),
     });
     if (this.#closing === null) this.#divergedRuns.start();
+  }
+
+  #watchProgress(group: WorkflowGroup, scheduler: Scheduler): void {
+    const work = (): void => {
+      if (!group.progress.check() || group.members().members.length < 2) return;
+      this.logger.warn({}, "nothing commits or starts; transferring leadership");
+      this.#host.admin.transfer({}).catch((error: unknown) => {
+        this.logger.warn({ err: error }, "leadership transfer failed");
+      });
+    };
+    this.#progressChecks = new IntervalTimer({ scheduler, everyMs: group.progress.everyMs, work });
+    if (this.#closing === null) this.#progressChecks.start();
   }
 
   /** Creates the client for steps. It has the runtime's calls on runs, but cannot close the runtime. */
@@ -488,6 +505,7 @@ export class NodeCore {
     const host = this.#host;
     this.#reachability.stop();
     this.#divergedRuns?.stop();
+    this.#progressChecks?.stop();
     this.#keySource?.stop();
     host.closing();
     if (group !== null) {
@@ -530,5 +548,6 @@ async function clusterStats(
     const position = { appliedIndex, commitIndex, behind };
     return { ...member, version, ...position, diskBytes, memoryBytes, openedAt };
   });
-  return { ...info, members };
+  const stalled = reports.find(({ stats }) => stats?.stalled)?.stats?.stalled;
+  return { ...info, members, ...(stalled && { stalled }) };
 }

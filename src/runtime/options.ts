@@ -127,6 +127,11 @@ export interface RuntimeOptions {
    * @defaultValue "report"
    */
   onStuckTurn?: "report" | "exit" | undefined;
+  /**
+   * Time after which the leader reports work that is due and does not move. If nothing at all commits or starts meanwhile, it also
+   * transfers leadership. At least 1 s. @defaultValue 15 s
+   */
+  stallTimeout?: Duration | undefined;
   /** Time after which a waiting run is evicted from memory. Its next event loads it again. @defaultValue 1 min */
   idleEviction?: Duration | undefined;
   /**
@@ -251,6 +256,7 @@ const KEYS = {
     "nonDeterministicCall",
     "turnTimeout",
     "onStuckTurn",
+    "stallTimeout",
     "idleEviction",
     "maxResidentRuns",
     "maxResidentBytes",
@@ -359,6 +365,7 @@ export function checkExecution(options: RuntimeOptions, isProduction: boolean): 
       verifyDeterminism === "always" ? ["warn", "error", "off"] : ["off", "warn", "error"],
     ),
     replay: oneOf("replay", options.replay, ["onEviction", "always"]),
+    stallTimeoutMs: checkStallTimeout(options.stallTimeout ?? "15s"),
     idleEvictionMs: parseDuration(options.idleEviction ?? "1m", "idleEviction"),
     maxResidentRuns: checkCount("maxResidentRuns", options.maxResidentRuns ?? 10_000, 1),
     maxResidentBytes: checkSize(
@@ -563,6 +570,13 @@ function checkSignals(signals: RuntimeOptions["closeOn"]): readonly ClosingSigna
     });
   });
   return [...new Set(checked)];
+}
+
+function checkStallTimeout(input: Duration): number {
+  const field = "stallTimeout";
+  const timeoutMs = parseDuration(input, field);
+  if (timeoutMs >= 1000) return timeoutMs;
+  throw new InvalidArgumentError({ field, expected: "at least 1 s", found: describeValue(input) });
 }
 
 // Options that choose the thread of a node's Raft host, its watchdog and busy polling.

@@ -20,6 +20,10 @@ export class TicketQueue<T> {
   /** Position of the first entry that was not taken. */
   #front = 0;
 
+  get isEmpty(): boolean {
+    return this.#front === this.#entries.length;
+  }
+
   /** Adds an entry and returns its ticket: 1 for the first one, then one more each time. */
   add(entry: T): number {
     this.#entries.push(entry);

@@ -40,6 +40,7 @@ import type { RunGuard } from "./execution/run-guard.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
 import type { DeterminismMismatch } from "./execution/verification.ts";
 import { Dispatcher } from "./leader/dispatcher.ts";
+import { ProgressWatch } from "./leader/progress-watch.ts";
 import { isInOldBranch } from "./leader/proposal-tasks.ts";
 import type { RunSlot } from "./leader/run-slot.ts";
 import type { StepDependencies } from "./leader/step-link.ts";
@@ -64,6 +65,7 @@ export class WorkflowEngine implements ExecutorOwner {
   readonly settings: EngineSettings;
   /** Status of runs on this node. */
   readonly runStatus: RunStatusReader;
+  readonly progress: ProgressWatch;
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   readonly #userLogger: Logger;
@@ -136,6 +138,7 @@ export class WorkflowEngine implements ExecutorOwner {
       cachedRuns: this.#cachedRuns,
       isStopped: () => this.#stopped,
     });
+    this.progress = new ProgressWatch(options, this.#dispatcher, this.#slots);
     this.assigned = steps === null ? null : this.#assignedSteps(options, { self, steps });
     this.#effects = new AppliedEffects({
       assigned: this.assigned,
@@ -225,7 +228,12 @@ export class WorkflowEngine implements ExecutorOwner {
   /** Reports what this node knows about the steps of a run, as the leader and as a worker. */
   stepsOf(name: RunName): StepsOnNode {
     const run = this.#slots.active(name);
-    return stepsOnNode(this.#slots.get(name), (run && this.assigned?.attemptsOf(run)) ?? []);
+    const slot = this.#slots.get(name);
+    const { term, gate } = this.#dispatcher;
+    const reasons: StepsOnNode["reasons"] = [];
+    for (const [key, wait] of slot === undefined || term === null ? [] : gate.waitsOf(slot))
+      if (wait !== "paused" && wait !== "retryDelay") reasons.push([key, wait]);
+    return { ...stepsOnNode(slot, (run && this.assigned?.attemptsOf(run)) ?? []), reasons };
   }
 
   /** Returns the runs that are blocked here because their histories do not fit this node's code or types. */
@@ -304,6 +312,7 @@ export class WorkflowEngine implements ExecutorOwner {
   /** Called when this node stops leading. */
   lostLeadership(): void {
     this.#dispatcher.end(this.#slots.values());
+    this.progress.clear();
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       if (executor === null) continue;
@@ -364,9 +373,10 @@ export class WorkflowEngine implements ExecutorOwner {
     // Step functions may take long, so the guard does not watch them.
     this.#guard.turnEnded();
     this.#cachedRuns.active(slot);
+    this.progress.turnCount += 1;
     this.#dispatcher.calledKeys.clear();
     this.#dispatcher.turned(slot, executor, work);
-    slot.resumeFromPause();
+    if (executor.hasResumed) slot.resumeFromPause();
     this.assigned?.turned(slot, work);
     this.#cachedRuns.maybeReplay(slot, executor);
     // A run that is being replayed settles only when its new executor has caught up.
@@ -491,7 +501,11 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Notifies waiters that the function has caught up, or cannot. */
   #settled(slot: RunSlot): void {
-    if (slot.evictedSteps !== null && slot.isSettled()) this.#dispatcher.backlog.remove(slot);
+    if (slot.evictedSteps !== null && slot.isSettled()) {
+      // Steps that wait for the record of a marker keep their places.
+      const isDeciding = slot.executor?.isIdle && slot.executor.lead.waitsFor === "decision";
+      if (!isDeciding || slot.isPaused) this.#dispatcher.backlog.remove(slot);
+    }
     if (slot.onSettled !== null) slot.notifySettled(({ through }) => slot.isSettled(through));
   }
 

@@ -38,6 +38,7 @@ import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 import { BackgroundJobs } from "./jobs/background-jobs.ts";
 import type { RetentionScan } from "./jobs/retention-scan.ts";
+import type { ProgressWatch } from "./leader/progress-watch.ts";
 import { type ProposalOwner, Proposals } from "./leader/proposals.ts";
 import {
   linkWithItself,
@@ -240,6 +241,11 @@ export class WorkflowGroup {
   /** Bytes of commands on their way to the log. */
   get inFlightBytes(): number {
     return this.#options.log.inFlightBytes;
+  }
+
+  /** Finds work that is due and does not move. The owner of the group calls its `check`. */
+  get progress(): ProgressWatch {
+    return this.#engine.progress;
   }
 
   /** Number of cached runs. */

@@ -55,6 +55,25 @@ test.each(SEEDS)(
   },
 );
 
+test("an assignment that crosses the end of an idle follower interrupts nothing", async () => {
+  const steps = await StepsWorld.open();
+  const { cluster } = steps;
+  const [follower = ""] = steps.others;
+  const options = { ...ONCE, runOn: { label: `node:${follower}` } };
+  for (let tenths = 0; tenths < 30; tenths += 3) {
+    await cluster.advance(200);
+    const { ended } = await steps.start({ count: 1, ms: 1, options }, `w${tenths}`);
+    await cluster.advance(tenths / 10);
+    const core = cluster.core(follower);
+    cluster.forget(follower);
+    await cluster.wait(core.close({ drainMs: 10_000 }));
+    await cluster.start(follower);
+    expect(await cluster.wait(ended)).toHaveLength(1);
+  }
+  expect(new Set(steps.callsOfEach())).toEqual(new Set([1]));
+  await cluster.close();
+});
+
 test("a step that its only worker has refused starts after a transfer", async () => {
   const steps = await StepsWorld.open();
   const { cluster, leader } = steps;

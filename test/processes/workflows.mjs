@@ -38,13 +38,20 @@ export function makeWorkflows({ outside, boot, mark }) {
   /** Steps one after the other. */
   const steps = defineWorkflow(
     { name: "steps", version: 1 },
-    async (ctx, /** @type {{ count: number, lastsMs: number }} */ { count, lastsMs }) => {
+    async (
+      ctx,
+      /** @type {{ count: number, lastsMs: number, options?: import("raftwork").StepOptions }} */ {
+        count,
+        lastsMs,
+        options,
+      },
+    ) => {
       const { workflowId } = ctx;
       /** @type {string[]} */
       const values = [];
       for (let at = 0; at < count; at += 1) {
         const key = `step:work#${at}`;
-        const value = await ctx.step("work", work(key, workflowId, lastsMs));
+        const value = await ctx.step("work", work(key, workflowId, lastsMs), options);
         seen(workflowId, key, value);
         values.push(value);
       }

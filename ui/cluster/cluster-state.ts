@@ -23,7 +23,7 @@ const isUrgent = computed(
     cluster.value?.leaderNodeId === null ||
     cluster.value?.held !== undefined,
 );
-/** A single node that has no database cannot be in trouble while it responds. */
+/** A single node that has no database reports all its troubles in the change feed. */
 const isAlone = computed(() => (cluster.value?.members.length ?? 1) === 1 && !hasDatabase.value);
 let isChecking = false;
 

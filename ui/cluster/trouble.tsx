@@ -23,10 +23,11 @@ export function noQuorumText(): string {
 
 /** Names all troubles, the worst first, and links to the cluster page. */
 export function Trouble() {
-  const { members = [], brokenLinks = [], held } = cluster.value ?? {};
+  const { members = [], brokenLinks = [], held, stalled } = cluster.value ?? {};
   const down = members.filter((member) => memberState(member, brokenLinks) === "down");
   const troubles = [
     !hasQuorum.value && noQuorumText(),
+    stalled !== undefined && `Stalled: ${stalled.description}`,
     held !== undefined && "Cluster held",
     down.length === 1 && `${down[0]?.nodeId} is down`,
     down.length > 1 && `${down.length} nodes are down`,

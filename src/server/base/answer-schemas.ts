@@ -1,5 +1,6 @@
 /** Schemas for the types in answers.ts, used by the OpenAPI document and by tests. */
 import * as v from "valibot";
+import { STEP_WAITS } from "../../api/description.ts";
 import type {
   ApprovalsAnswer,
   AsOf,
@@ -86,6 +87,7 @@ const pendingOperation: v.GenericSchema<PendingOperationAnswer> = v.object({
   attempt: v.number(),
   nextAttemptAt: nullableNumber,
   lastError: nullableText,
+  waitingFor: v.optional(v.picklist(STEP_WAITS)),
   startedAt: v.optional(nullableNumber),
   nodeId: v.optional(v.string()),
   lastHeartbeatAt: v.optional(v.number()),
@@ -366,6 +368,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),
   held: v.optional(v.object({ backupTime: v.number(), dueHandlers: v.optional(v.number()) })),
+  stalled: v.optional(v.object({ reason: v.string(), description: v.string(), forMs: v.number() })),
   database: v.optional(v.object({ isReachable: v.boolean() })),
   standing: v.string(),
 });

@@ -120,7 +120,11 @@ export class ChangeFeed {
         this.#hasMore = true;
       }),
     ];
+    let stalled = group.progress.stall?.reason;
     const timer = setInterval(() => {
+      const { reason } = group.progress.stall ?? {};
+      if (reason !== stalled) clusterChanged();
+      stalled = reason;
       this.#broadcast();
     }, PERIOD_MS);
     timer.unref();

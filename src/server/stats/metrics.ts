@@ -259,6 +259,15 @@ function runMetrics({ group }: NodeCore): Metric[] {
       one(ofLeader(group.activeRuns)),
     ),
     gauge("runs_resident", "Runs cached in this node's memory", () => one(group.cachedRunCount)),
+    gauge(
+      "stalled_seconds",
+      "Time for which due work has not moved on this leader, by reason; 0 below stallTimeout",
+      () =>
+        group.progress.reasons.map(({ reason, forMs }) => ({
+          labels: { reason },
+          value: forMs / 1000,
+        })),
+    ),
     gauge("runs_blocked", "Blocked runs, by workflow; 0 unless this node is the leader", () =>
       group.reader.blockedByWorkflow().map(([workflow, value]) => ({
         labels: { workflow },

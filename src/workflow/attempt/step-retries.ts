@@ -7,7 +7,7 @@ import { type RetryDecision, retryDecision } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
-import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
+import { isUncounted, type Operation, type StepWork } from "../execution/operation.ts";
 import { totalLeftMs } from "./step-attempt.ts";
 
 /** An attempt that has failed. */
@@ -24,9 +24,7 @@ interface FailedAttempt {
 }
 
 /** What follows a failed attempt. `pause`: the run is paused, and the step is retried when an operator resumes it. */
-type StepDecision = (RetryDecision | { readonly type: "pause" }) & {
-  readonly isUncounted: boolean;
-};
+type StepDecision = RetryDecision | { readonly type: "pause" };
 
 /** A failed attempt that will be retried. */
 export interface Retry {
@@ -34,7 +32,6 @@ export interface Retry {
   readonly error: unknown;
   readonly failure: Failure;
   readonly delayMs: number;
-  readonly isUncounted: boolean;
 }
 
 const MISUSED: RetryDecision = { type: "fail", reason: "nonRetryableErrors", thrown: null };
@@ -61,13 +58,12 @@ export class StepRetries {
     this.#uncounted = counted.uncountedAttempts;
   }
 
-  /** Decides whether and when the step is retried. `isUncounted`: the attempt does not count towards `maximumAttempts`. */
+  /** Decides whether and when the step is retried. */
   decide(work: StepWork, { run, attempt, error, failure, elapsedMs }: FailedAttempt): StepDecision {
     const { policy, isAtMostOnce } = work.settings;
     // Using the workflow context inside a step is a bug that every attempt would repeat.
-    if (isInstance(error, ContextMisuseError)) return { ...MISUSED, isUncounted: false };
-    const isUncounted = !isAtMostOnce && isEngineFailure(failure);
-    if (isUncounted) this.#uncounted += 1;
+    if (isInstance(error, ContextMisuseError)) return MISUSED;
+    if (!isAtMostOnce && isUncounted(failure)) this.#uncounted += 1;
     const decision = retryDecision({
       policy: { ...policy, maximumAttempts: policy.maximumAttempts + this.#uncounted },
       attempt: attempt - this.#attemptsBefore,
@@ -82,14 +78,12 @@ export class StepRetries {
     }
     if (decision.type === "fail" && policy.whenExhausted === "pause") {
       const { reason } = decision;
-      if (reason === "maximumAttempts" || reason === "maximumDuration") {
-        return { type: "pause", isUncounted };
-      }
+      if (reason === "maximumAttempts" || reason === "maximumDuration") return { type: "pause" };
     }
     // The next attempt would have no time left.
     const leftMs = totalLeftMs(work, elapsedMs);
     const isTooLate = decision.type === "retry" && leftMs !== null && decision.delayMs >= leftMs;
-    return { ...(isTooLate ? TOO_LATE : decision), isUncounted };
+    return isTooLate ? TOO_LATE : decision;
   }
 }
 
@@ -110,10 +104,8 @@ export interface StepBefore {
   /** The step's record in the state, if any. */
   readonly known: PendingOperation | undefined;
   readonly isAtMostOnce: boolean;
-  /** True if an earlier leader, or an earlier process on this node, may have started an attempt. */
+  /** True if an earlier leader, an earlier process on this node or the source of a fork may have started an attempt. */
   readonly mayHaveStarted: boolean;
-  /** True if a run that this one was forked from may have started an attempt. */
-  readonly mayHaveRunBeforeFork: boolean;
   /** True if the record only marks the step as not started. */
   readonly isNotedNotStarted: boolean;
 }
@@ -136,7 +128,7 @@ export function firstAttempt(step: StepBefore): NextAttempt {
   const failed = known?.attempt ?? 0;
   const { startedAttempt: started = 0, interruptions = 0 } = known?.progress ?? {};
   if (isAtMostOnce) {
-    if (started > 0 || step.mayHaveRunBeforeFork) return { type: "interrupted", interruptions: 1 };
+    if (mayHaveStarted) return { type: "interrupted", interruptions: 1 };
     return { type: "recordStart", attempt: 1, interrupted: false };
   }
   if (mayHaveStarted) return after(Math.max(failed + 1, started), interruptions + 1);

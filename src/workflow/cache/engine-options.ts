@@ -71,6 +71,8 @@ export interface EngineSettings extends ExecutorSettings {
   /** `always`: a run's function is discarded and replayed after every event that it consumes. */
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
+  /** Time after which due work that does not move is reported, in ms. @defaultValue 15 s */
+  readonly stallTimeoutMs?: number | undefined;
   readonly maxResidentRuns: number;
   /** Limit on the history bytes of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;

@@ -2,7 +2,7 @@
  * RunStatusReader reports the status of active runs on this node: what they wait for, and why they are blocked. `queryRun` queries the
  * function of one.
  */
-import type { RunSummary } from "../../api/description.ts";
+import type { RunSummary, StepWait } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
@@ -126,6 +126,8 @@ export interface StepsOnNode {
   readonly workers: number[];
   /** On the leader: keys of the steps that have no attempt in flight. */
   readonly waiting: string[];
+  /** On the leader: why the steps that are due have not started. Absent if its version does not report that. */
+  readonly reasons?: [key: string, wait: StepWait][];
 }
 
 /** Maximum number of running attempts that a node reports for one run. */

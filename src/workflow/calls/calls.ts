@@ -365,8 +365,13 @@ export class GroupCalls implements WorkflowService {
     return this.#read(bounds, () => read(this.#options.applyLoop.machine));
   }
 
-  describe(target: RunTarget, bounds: ReadBounds, visit?: EventVisitor): Promise<DescribedRun> {
-    return this.#read(bounds, (reader) => reader.describe(this.#find(target), visit));
+  async describe(
+    target: RunTarget,
+    bounds: ReadBounds,
+    visit?: EventVisitor,
+  ): Promise<DescribedRun> {
+    const run = await this.#read(bounds, (reader) => reader.describe(this.#find(target), visit));
+    return { ...run, pendingOperations: await this.queries.withWaits(run, bounds) };
   }
 
   async retry(target: RunTarget, bounds: CallBounds): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { Stall } from "../../api/cluster.ts";
 import { raftwork } from "../../gen/raftwork.js";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
@@ -24,6 +25,8 @@ export interface NodeStats {
   readonly diskBytes: number | null;
   /** When the node was opened, in ms since 1970 by its own clock. */
   readonly openedAt: number;
+  /** On a leader: the work that is due and does not move. */
+  readonly stalled?: Stall;
 }
 
 /** Inputs of the stats. */
@@ -32,6 +35,7 @@ export interface NodeStatsSource {
   readonly commitIndex: number;
   readonly openedAt: number;
   readonly dataDir: string | undefined;
+  readonly stalled?: Stall | null;
 }
 
 /** Encodes a request for a node's stats, or for its steps of a run. An older version ignores the run and answers with its stats. */
@@ -52,13 +56,13 @@ export function decodeStatsQuestion(encoded: Uint8Array): RunName | null {
 
 /** Collects the stats of this node. */
 export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
-  const { dataDir, ...known } = source;
+  const { dataDir, stalled, ...known } = source;
   const sizes = dataDir === undefined ? [null] : Object.values(await diskSizes(dataDir));
   const diskBytes = sizes.reduce((sum, size) =>
     sum === null || size === null ? null : sum + size,
   );
   const memoryBytes = residentBytes();
-  return { version: ownVersion(), ...known, memoryBytes, diskBytes };
+  return { version: ownVersion(), ...known, memoryBytes, diskBytes, ...(stalled && { stalled }) };
 }
 
 /** Encodes stats. */
@@ -87,6 +91,7 @@ export function decodeStats(encoded: Uint8Array): NodeStats | null {
     commitIndex: commitIndex ?? null,
     memoryBytes: memoryBytes ?? null,
     diskBytes: diskBytes ?? null,
+    ...(typeof reported.stalled?.description === "string" && { stalled: reported.stalled }),
   };
 }
 

@@ -4,8 +4,10 @@
  *
  * Invariant: unless the query is local, its answer reflects everything that was acknowledged before the query, whichever node gives it.
  */
+import type { Stall } from "../../api/cluster.ts";
+import type { PendingOperation } from "../../api/description.ts";
 import { messageSchema } from "../../api/messages.ts";
-import type { QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
+import type { DescribedRun, QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
 import { type StandardSchemaV1, withValidated } from "../../api/standard-schema.ts";
 import {
   PromiseNotFoundError,
@@ -64,6 +66,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
     query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
     afterTurn(): Promise<void>;
     stepsOf(run: RunName): StepsOnNode;
+    readonly progress: { readonly stall: Stall | null };
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
@@ -81,6 +84,8 @@ type OwnAnswer = Exclude<QueryResult<Uint8Array>, { readonly type: "moved" }>;
 const NEXT_RUN_MS = 2;
 /** Retry delay in ms for a run whose marker no leader has answered. */
 const NEXT_LEADER_MS = 50;
+/** Time that the leader gets to report why steps wait, in ms. */
+const WAITS_MS = 1000;
 
 /** Queries to the runs of one group. */
 export class QueryCalls {
@@ -281,6 +286,27 @@ export class QueryCalls {
     });
   }
 
+  /** Returns the pending operations of a run with the leader's reasons why its steps wait. A local read asks no other node. */
+  async withWaits(
+    { summary, pendingOperations }: DescribedRun,
+    bounds: ReadBounds,
+  ): Promise<readonly PendingOperation[]> {
+    const { workflowId, runNumber, leaderNodeId: leader } = summary;
+    const mayAsk = leader === this.#options.nodeId || bounds.isLocal !== true;
+    if (leader === null || !mayAsk || !pendingOperations.some(({ kind }) => kind === "step"))
+      return pendingOperations;
+    const steps = await this.stepsOf(
+      leader,
+      { workflowId, runNumber },
+      Math.min(bounds.timeoutMs, WAITS_MS),
+    );
+    const reasons = new Map(steps?.reasons);
+    return pendingOperations.map((operation) => {
+      const waitingFor = reasons.get(operation.key);
+      return waitingFor === undefined ? operation : { ...operation, waitingFor };
+    });
+  }
+
   async #request<T>(
     nodeId: string,
     { question, timeoutMs }: { readonly question: Uint8Array; readonly timeoutMs: number },
@@ -305,6 +331,7 @@ export class QueryCalls {
       commitIndex: Math.max(commitIndex, appliedIndex),
       openedAt: this.#openedAt,
       dataDir,
+      stalled: this.#options.engine.progress.stall,
     });
   }
 

@@ -116,8 +116,6 @@ export class RunExecutor implements TurnTaker {
   hasResumed = false;
   /** Seq of the last Cancel that was queued; -1 if there is none. */
   #cancelSeq = -1;
-  /** Steps and calls to other runs that were created before that Cancel was consumed; null if there are none. */
-  #beforeCancel: Operation[] | null = null;
   watchId = 0;
   /** `CallFacts.follows` of the calls that this turn makes. */
   follows = 0;
@@ -192,6 +190,11 @@ export class RunExecutor implements TurnTaker {
     return seq !== null && this.consumedThrough >= seq;
   }
 
+  /** True if a Cancel is committed, and the function has not consumed it. */
+  get hasCancelAhead(): boolean {
+    return this.#cancelSeq >= 0 && this.consumedThrough < this.#cancelSeq;
+  }
+
   /** True if the run is held and has queued updates. */
   get holdsUpdates(): boolean {
     return (
@@ -250,7 +253,7 @@ export class RunExecutor implements TurnTaker {
    * for a halted executor: it has forgotten its operations, but their records in the state may still be needed.
    */
   get mayDispatch(): boolean {
-    if (this.#halted || this.isInTurn || this.consumedThrough < this.#cancelSeq) return false;
+    if (this.#halted || this.isInTurn || this.hasCancelAhead) return false;
     return this.progress.hasCaughtUp(this.consumedThrough) && this.throws?.isUndecided !== true;
   }
 
@@ -383,28 +386,14 @@ export class RunExecutor implements TurnTaker {
       if (this.#halted) return;
     }
     if (this.#waits !== null) this.#waits = this.#inspector.checkWaits(this.#waits);
-    const taken = this.operations.takeCreated();
-    const created = this.consumedThrough > this.#cancelSeq ? taken : this.#aroundCancel(taken);
+    const created = this.operations.takeCreated();
+    if (this.hasResumed && this.consumedThrough === this.#cancelSeq) this.isPaused = false;
     // A guess must not abort the attempts of a worker: they are reported once it is confirmed.
     const isGuessing = this.#patches !== null && this.isGuessing;
     const released = isGuessing ? [] : this.operations.takeReleased();
     const stopped = isGuessing ? [] : this.operations.takeStopped();
     this.#owner.drained(this, { created, released, stopped });
     if (this.#queue.length > 0) this.#wake();
-  }
-
-  /** Holds steps and calls to other runs back until a committed Cancel is consumed, because they would have an effect that it discards. */
-  #aroundCancel(created: readonly Operation[]): readonly Operation[] {
-    const held = this.#beforeCancel ?? [];
-    if (this.consumedThrough === this.#cancelSeq) {
-      this.#beforeCancel = null;
-      if (this.hasResumed) this.isPaused = false;
-      return [...held, ...created];
-    }
-    const hasEffect = ({ work }: Operation): boolean => WORK_KINDS[work.type].hasEffect;
-    if (this.progress.state !== "live") return created;
-    this.#beforeCancel = [...held, ...created.filter(hasEffect)];
-    return created.filter((operation) => !hasEffect(operation));
   }
 
   /** Opens a throw, unless the error is a cancellation. The caller deletes it from `throws` if the run goes on after it. */
@@ -440,7 +429,7 @@ export class RunExecutor implements TurnTaker {
   /** Called when a Resume is consumed. */
   resumed(): void {
     // A Cancel resumes its run, and must reach the held steps before they start.
-    this.isPaused = this.consumedThrough < this.#cancelSeq;
+    this.isPaused = this.hasCancelAhead;
     this.hasResumed = true;
     for (const operation of this.operations.pending()) operation.resetAttempts(this.#now);
   }
@@ -659,8 +648,10 @@ class DispatchNotes {
   endingProposedIn: number | null = null;
   /** Timers of the old branch may be left over. Their removal waits for the answer to a patch marker. */
   hasToCleanUp = false;
-  /** Operations were created when the run's end was about to be proposed, and have not been dispatched. */
-  hasUndispatched = false;
+  /** Operations that the gate has not let pass, in order of creation; null if there are none. */
+  queue: Operation[] | null = null;
+  /** What all operations of the run wait for: the commit of its end, or of a verdict. */
+  waitsFor: "ending" | "decision" | null = null;
 }
 
 /**

@@ -285,7 +285,7 @@ export class Operation {
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     const { counted } = this;
-    const uncountedAttempts = counted.uncountedAttempts + (isEngineFailure(failure) ? 1 : 0);
+    const uncountedAttempts = counted.uncountedAttempts + (isUncounted(failure) ? 1 : 0);
     this.#count = { ...counted, uncountedAttempts, newestFailed: attempt };
   }
 
@@ -459,4 +459,12 @@ export function isEngineFailure(failure: Failure): boolean {
     if (ENGINE_CODES.has(at.code)) return true;
   }
   return false;
+}
+
+/** True if a failed attempt does not count towards the retry limit. */
+export function isUncounted(failure: Failure): boolean {
+  const isWait = failure.code === "ERR_RETRY_AFTER";
+  return (
+    (isWait && Reflect.get(errorOf(failure), "usesAttempt") === false) || isEngineFailure(failure)
+  );
 }

@@ -9,6 +9,7 @@
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { invariant } from "../../util/assert.ts";
 
 /**
  * - `evicted`: out of memory. The next event hydrates it.
@@ -209,6 +210,7 @@ export class RunProgress {
   }
 
   becomeLive(): void {
+    invariant(this.#state === "catchingUp", `a run that is ${this.#state} goes live`);
     this.#state = "live";
   }
 

@@ -9,23 +9,14 @@
 import type { Command } from "../../model/commands/command.ts";
 import type { ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { refOf } from "./task.ts";
-import type { StepPlacement, WaitingTask, Workers } from "./workers.ts";
+import { notStartedNote } from "./step-start.ts";
+import type { StepPlacement, WaitingTask } from "./waiting-steps.ts";
+import type { Workers } from "./workers.ts";
 
-/** Details of the heartbeat that marks a step as not started. */
-const NO_DETAILS = new Uint8Array(0);
 /** Maximum number of runs whose not-started notes are in flight. */
 const NOTED_RUNS_MAX = 1000;
 /** Maximum number of interned step keys. The table is cleared when it is full. */
 const SHARED_KEYS_MAX = 1024;
-
-/**
- * Returns the not-started note: an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause. It shows
- * the next leader that no attempt was made.
- */
-export function notStartedNote(slot: RunSlot, key: string): Command {
-  return { type: "StepHeartbeat", key, attempt: 1, details: NO_DETAILS, ...refOf(slot) };
-}
 
 /** The state of a step's not-started note. `missing`: a drain must write it. */
 export type NoteState = "missing" | "proposed" | "needless";

@@ -1,22 +1,19 @@
 /**
- * Defers the steps that may not start yet: while results wait for capacity in the log, while the leader lease has expired (this leader may
- * have been deposed without knowing it), and while the node drains.
+ * The queue of the steps that wait while the gate is closed for the whole node.
  *
  * Invariant: deferred steps start in arrival order, and a new step queues after them. Each starts in a turn of its own run, so the queue
  * advances in rounds: all deferred steps request their turns, and the next round starts after the last of those turns. Turns run in the order
  * requested. A step whose start must be committed first leaves the queue when that is proposed.
  */
-import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
-import type { Proposals } from "./proposals.ts";
 import type { Task } from "./task.ts";
 
 /** Interval between checks of the leader lease, in ms. */
 const LEASE_RECHECK_MS = 5;
 
 /** The part of a task that is used while it is deferred. */
-export type DeferredTask = Pick<Task, "slot" | "start" | "isStartRecorded" | "markNotStarted">;
+export type DeferredTask = Pick<Task, "slot" | "start">;
 
 /** Tasks that have requested their turns. */
 interface Round {
@@ -28,8 +25,7 @@ interface Round {
 
 /** The tasks of one group that wait to start. */
 export class DeferredTasks {
-  readonly #log: ReplicatedLog;
-  readonly #proposals: Proposals;
+  readonly #nodeWait: () => string | null;
   readonly #scheduler: Scheduler;
   readonly #inTurn: DispatcherOptions["inTurn"];
   /** Tasks outside the current round; they come after it. */
@@ -38,42 +34,32 @@ export class DeferredTasks {
   #round: Round | null = null;
   /** The task of the round whose turn is running. */
   #current: DeferredTask | null = null;
-  /** Number of active drains. A node may leave or close while it transfers leadership, so there can be several. */
-  #drains = 0;
   #timer: TimerHandle | null = null;
 
-  constructor(options: Pick<DispatcherOptions, "log" | "proposals" | "scheduler" | "inTurn">) {
-    this.#log = options.log;
-    this.#proposals = options.proposals;
+  /** `nodeWait` returns why the gate is closed, or null. */
+  constructor(
+    options: Pick<DispatcherOptions, "scheduler" | "inTurn">,
+    nodeWait: () => string | null,
+  ) {
     this.#scheduler = options.scheduler;
     this.#inTurn = options.inTurn;
-    options.proposals.onCapacity = this.#wake;
+    this.#nodeWait = nodeWait;
   }
 
-  get isDraining(): boolean {
-    return this.#drains > 0;
-  }
-
-  /** Returns true if the step's function may be called now. Otherwise holds the task and calls its `begin` later. */
-  mayStart(task: DeferredTask): boolean {
-    const isNoneWaiting = this.#round === null && this.#deferred.length === 0;
-    if (isNoneWaiting && this.#drains === 0 && this.#canRunSteps()) return true;
-    // The next leader would count an attempt whose start is committed, so it must start here.
-    if (this.#drains > 0 && task.isStartRecorded && this.#canRunSteps()) return true;
-    const mayStart = this.#mayStart(task);
-    if (!mayStart && this.#drains > 0) task.markNotStarted();
-    return mayStart;
-  }
-
-  /** Stops starting steps until `endDrain` has been called as many times. */
-  drain(): void {
-    this.#drains += 1;
-  }
-
-  /** Undoes one `drain`. After the last one steps start again, the deferred ones first. */
-  endDrain(): void {
-    this.#drains -= 1;
-    if (this.#drains === 0) this.#wake();
+  /** Returns true if the gate is open for the task and no other is ahead of it. Otherwise holds the task and calls its `start` later. */
+  mayStart(task: DeferredTask, isOpen: boolean): boolean {
+    const round = this.#round;
+    if (round !== null && task === this.#current) {
+      this.#current = null;
+      // Capacity that appeared since the previous turn belongs to the first task that still waits.
+      if (isOpen && round.kept.length === 0) return true;
+      round.kept.push(task);
+      return false;
+    }
+    if (isOpen && round === null && this.#deferred.length === 0) return true;
+    this.#deferred.push(task);
+    if (round === null) this.#arm();
+    return false;
   }
 
   /** Called when the term ends: the deferred tasks never start. */
@@ -85,35 +71,8 @@ export class DeferredTasks {
     this.#timer = null;
   }
 
-  #isOpen(): boolean {
-    return this.#drains === 0 && this.#canRunSteps();
-  }
-
-  /** Whether the log has capacity and the leader lease is valid. */
-  #canRunSteps(): boolean {
-    return !this.#proposals.congested && this.#log.hasLease();
-  }
-
-  #mayStart(task: DeferredTask): boolean {
-    if (this.#round !== null) return this.#mayStartInRound(task, this.#round);
-    this.#deferred.push(task);
-    this.#arm();
-    return false;
-  }
-
-  #mayStartInRound(task: DeferredTask, { kept }: Round): boolean {
-    if (task !== this.#current) {
-      this.#deferred.push(task);
-      return false;
-    }
-    this.#current = null;
-    // Capacity that appeared since the previous turn belongs to the first task that still waits.
-    if (kept.length === 0 && this.#isOpen()) return true;
-    kept.push(task);
-    return false;
-  }
-
-  readonly #wake = (): void => {
+  /** Called when the gate may have opened. */
+  readonly wake = (): void => {
     // Steps are not run inside the log's delivery.
     if (this.#deferred.length > 0) this.#scheduler.setImmediate(this.#startRound);
   };
@@ -121,7 +80,7 @@ export class DeferredTasks {
   readonly #startRound = (): void => {
     // A round in progress checks again when it ends.
     if (this.#round !== null || this.#deferred.length === 0) return;
-    if (!this.#isOpen()) {
+    if (this.#nodeWait() !== null) {
       this.#arm();
       return;
     }
@@ -148,14 +107,15 @@ export class DeferredTasks {
     if (round.turnsLeft > 0) return;
     this.#round = null;
     if (round.kept.length > 0) this.#deferred = round.kept.concat(this.#deferred);
-    if (this.#isOpen()) this.#wake();
+    if (this.#nodeWait() === null) this.wake();
     else this.#arm();
   }
 
   #arm(): void {
-    // While the log is congested, `onCapacity` does the wake-up.
-    if (this.#timer !== null || this.#deferred.length === 0 || this.#proposals.congested) return;
-    if (this.#drains > 0) return;
+    if (this.#timer !== null || this.#deferred.length === 0) return;
+    // The end of these two calls `wake`.
+    const wait = this.#nodeWait();
+    if (wait === "log" || wait === "draining") return;
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
       this.#startRound();

@@ -1,30 +1,23 @@
 /**
  * The leader's side of one group: runs pending steps, proposes their results, sets and fires timers. Every node has a dispatcher; it works
- * only between `startTerm` and `end`. This file also has its helpers for draining, for proposing the runs' own commands, and for
- * history limits.
+ * only between `startTerm` and `end`.
  *
- * Invariants: one task per pending operation and term. No step starts while results wait for capacity in the log, after the leader lease
- * has expired (no majority for an election timeout), or during a drain.
+ * Invariants: one task per pending operation and term. An operation enters its run's queue once, when it is created or the run goes live,
+ * and leaves it when the gate (step-gate.ts) lets it pass.
  *
  * While a restored cluster is held, steps and calls to other runs get no task, no timer fires, and no function ends its run. Values and the
  * results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request that ends the hold.
  */
-import {
-  CancelledError,
-  HistoryLimitError,
-  NotLeaderError,
-  RunClosedError,
-} from "../../errors/index.ts";
+import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
+import { type HistoryLimits } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
-import { type Command, encodeCommand, type RunFork } from "../../model/commands/command.ts";
-import { failureOf } from "../../model/failure.ts";
+import { type Command, type RunFork } from "../../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
 import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import { operationStateKey } from "../../model/state/state-keys.ts";
@@ -43,15 +36,20 @@ import type { Registry } from "../execution/registry.ts";
 import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { Backlog } from "./backlog.ts";
 import { ChildAdoptions, childCancels, needsAdoption } from "./children.ts";
-import { DeferredTasks } from "./deferred-tasks.ts";
+import { Drains } from "./drains.ts";
 import { FailureLog } from "./failure-log.ts";
+import type { OwnAttempt } from "./long-attempts.ts";
+import { OwnProposals } from "./own-proposals.ts";
 import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import { RunEnds, type RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { SlowSteps } from "./slow-steps.ts";
+import { StepGate } from "./step-gate.ts";
 import type { StepDependencies } from "./step-link.ts";
-import { type OwnAttempt, StepTask } from "./step-task.ts";
+import { hasStarted } from "./step-start.ts";
+import { StepTask } from "./step-task.ts";
+import { CalledKeys } from "./step-turn.ts";
 import { interruption, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
@@ -67,6 +65,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly failures: FailureLog;
   readonly nodeId: string;
   readonly workers: Workers;
+  readonly gate: StepGate;
   readonly backlog: Backlog;
   readonly sends: SendOwner;
   readonly calls: StepCalls;
@@ -80,7 +79,6 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly #timers: DueTimers;
   /** Steps with an attempt in flight, or with a result that is not committed yet. */
   readonly #attempts: SlowSteps;
-  readonly #deferred: DeferredTasks;
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(
@@ -89,7 +87,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly calledKeys: CalledKeys = new CalledKeys();
   /** The term in which this node leads and dispatches; null if it does not lead. */
   term: number | null = null;
-  #isClusterHeld = false;
+  /** Numbers of attempts started and of timers removed, which show progress. */
+  startedCount = 0;
+  removedTimerCount = 0;
 
   constructor(options: DispatcherOptions) {
     this.group = options.log.group;
@@ -126,9 +126,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const logging = { scheduler: options.housekeeping, logger: options.logger };
     this.#attempts = new SlowSteps({ ...logging, isAlone: options.steps === null });
     this.failures = new FailureLog(logging);
-    this.#deferred = new DeferredTasks(options);
     this.nodeId = options.self.nodeId;
     this.workers = new Workers(options);
+    this.gate = new StepGate(options, this.workers);
     this.backlog = new Backlog(this, options.hydrate);
     this.sends = options;
     this.calls = options;
@@ -140,12 +140,13 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   get isDraining(): boolean {
-    return this.#deferred.isDraining;
+    return this.gate.isDraining;
   }
 
   /** True if a pending step only waits for a worker or for queue capacity. A node that dispatches no steps cannot know, and guesses. */
   isOnlyQueued({ run, tasks }: RunSlot, { key, work, isHeld }: Operation): boolean {
-    if (this.term !== null && !this.#isClusterHeld) return tasks.get(key)?.isOnlyQueued === true;
+    if (this.term !== null && !this.gate.isClusterHeld)
+      return tasks.get(key)?.isOnlyQueued === true;
     if (work.type !== "step" || (run.pending(key)?.progress?.startedAttempt ?? 0) > 0) return false;
     // The settings of a held step are not known yet.
     return isHeld !== null || this.workers.mayWait(run, work.settings);
@@ -157,13 +158,13 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.term = term;
     this.#own.startTerm();
     this.workers.startTerm(term, this.#runs.activeRuns());
-    this.#isClusterHeld = isClusterHeld;
+    this.gate.isClusterHeld = isClusterHeld;
     if (!isClusterHeld) this.#timers.arm(timersOf(this.#runs.activeRuns()));
   }
 
   /** Called when the hold of the cluster has ended in this term. The caller then has all runs dispatched again. */
   clusterReleased(): void {
-    this.#isClusterHeld = false;
+    this.gate.isClusterHeld = false;
     this.#timers.arm(timersOf(this.#runs.activeRuns()));
   }
 
@@ -174,7 +175,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.term = null;
     this.#adoptions.end();
     this.#timers.disarm();
-    this.#deferred.clear();
+    this.gate.clear();
     const reason = new NotLeaderError({ group: this.group, term });
     this.workers.stopAssigning();
     for (const slot of slots) this.#abandonAll(slot, reason);
@@ -202,29 +203,24 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       executor.lead.hasToCleanUp = false;
       this.#cleanUp(slot, executor);
     }
-    if (!(this.#isClusterHeld && endWaits(slot)) && this.#ends.maybeEnd(slot, executor)) {
-      executor.lead.hasUndispatched = true;
-      return;
-    }
-    // A handler was called after the function ended: it may need the operations that were left pending then.
-    this.#dispatch(
-      slot,
-      executor,
-      executor.lead.hasUndispatched ? executor.pending() : work.created,
-    );
+    this.#dispatch(slot, executor, work.created);
   }
 
   /** Dispatches the pending operations once the run has consumed all events that existed when the term started. */
   maybeDispatch(slot: RunSlot, executor: RunExecutor): void {
-    if (this.term === null || !executor.mayDispatch) return;
+    if (this.term === null) return;
+    if (!executor.mayDispatch) {
+      if (executor.isPaused && executor.isHeld) this.#markPausedSteps(slot, executor);
+      return;
+    }
     if (this.#adoptions.maybeAdopt(slot, executor)) return;
     slot.progress.becomeLive();
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
     this.#expirePromises(slot, executor);
-    const mayEnd = !(this.#isClusterHeld && endWaits(slot));
-    if (mayEnd && this.#ends.maybeEnd(slot, executor)) executor.lead.hasUndispatched = true;
-    else this.#dispatch(slot, executor, executor.pending());
+    executor.lead.queue = null;
+    this.#dispatch(slot, executor, executor.pending());
+    slot.resumeFromPause();
   }
 
   // ---- state changes
@@ -255,6 +251,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   /** Called when a timer has been removed from the state. */
   timerRemoved(): void {
+    this.removedTimerCount += 1;
     this.#timers.removed();
   }
 
@@ -265,7 +262,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
    * steps as not started. After `end`, it calls back at once.
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
-    this.#deferred.drain();
+    this.gate.drain();
     const all = this.term === null ? [] : [...slots];
     for (const { tasks } of all) for (const task of tasks.values()) task.markNotStarted();
     this.backlog.markNotStarted(
@@ -284,18 +281,18 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   /** Undoes one `drain`. After the last one, the deferred steps start. */
   endDrain(): void {
-    this.#deferred.endDrain();
+    this.gate.endDrain();
   }
 
   /** Aborts all running steps. Called when the runtime closes. */
   abort(slots: Iterable<RunSlot>, reason: Error): void {
-    this.#deferred.drain();
+    this.gate.drain();
     this.workers.stopAssigning();
     for (const slot of slots) this.#abandonAll(slot, reason);
     this.#timers.disarm();
     this.#attempts.stop();
     this.failures.stop();
-    this.#deferred.clear();
+    this.gate.clear();
     this.workers.end();
     this.#proposals.stop();
   }
@@ -330,10 +327,6 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.#own.propose(slot, command, owner);
   }
 
-  mayStart(task: Task): boolean {
-    return this.#deferred.mayStart(task);
-  }
-
   inTurn({ slot }: Task, work: () => void): void {
     this.#inTurn(slot, work);
   }
@@ -343,6 +336,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   attemptStarted(task: Task): void {
+    this.startedCount += 1;
     this.calledKeys.add(task.operation.key);
     this.#attempts.started(task);
   }
@@ -355,36 +349,59 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   // ---- private
 
-  /**
-   * A verdict holds back all other operations: nothing may act on the answer to a marker before it is recorded, and updates that were sent
-   * before the run started are handled before it does anything else.
-   */
-  #dispatch(slot: RunSlot, executor: RunExecutor, operations: Iterable<Operation>): void {
-    const { signals, lead } = executor;
-    const records = executor.patchRecords();
-    const verdicts = records?.size === 0 ? signals.verdict && [signals.verdict] : (records ?? []);
-    lead.hasUndispatched = verdicts !== null;
-    for (const operation of verdicts ?? operations) {
-      if (!operation.isSettled && !operation.isCommitted) this.#task(slot, operation);
+  /** Proposes the run's end or its verdicts if it has any. Then offers the queued operations and the new ones to the gate. */
+  #dispatch(slot: RunSlot, executor: RunExecutor, created: Iterable<Operation>): void {
+    const { signals, lead, operations } = executor;
+    const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
+    if (mayEnd && this.#ends.maybeEnd(slot, executor)) lead.waitsFor = "ending";
+    else {
+      const records = executor.patchRecords();
+      const verdicts = records?.size === 0 ? signals.verdict && [signals.verdict] : (records ?? []);
+      lead.waitsFor = verdicts === null ? null : "decision";
+      if (verdicts !== null) for (const verdict of verdicts) this.#task(slot, verdict, null);
     }
+    const { queue } = lead;
+    if (queue !== null && lead.waitsFor === null) {
+      lead.queue = null;
+      for (const one of queue) if (operations.get(one.key) === one) this.#task(slot, one, executor);
+    }
+    for (const operation of created) this.#task(slot, operation, executor);
   }
 
-  /** Starts the task of a pending operation, once per term. */
-  #task(slot: RunSlot, operation: Operation): void {
-    const { type } = operation.work;
-    const { hasTask, hasEffect } = WORK_KINDS[type];
-    if (this.term === null || !hasTask || (this.#isClusterHeld && hasEffect)) return;
-    const known = slot.tasks.get(operation.key);
-    if (known !== undefined) {
-      known.adopt(operation);
-      return;
+  /** Starts the task of a pending operation, once per term, or queues the operation. A verdict has no `executor`, and needs no gate. */
+  #task(slot: RunSlot, operation: Operation, executor: RunExecutor | null): void {
+    const { key, work } = operation;
+    if (operation.isSettled || operation.isCommitted) return;
+    if (this.term === null || !WORK_KINDS[work.type].hasTask) return;
+    const known = slot.tasks.get(key);
+    const wait = executor && this.gate.runWait(executor, operation);
+    if (wait === null || (wait === "graph" && known !== undefined)) {
+      if (known !== undefined) return known.adopt(operation);
+      // A timer that is in the state is already set.
+      if (work.type === "timer" && timedOperation(slot.run, key) !== undefined) return;
+      const task = createTask({ slot, operation, term: this.term, owner: this });
+      slot.tasks.set(key, task);
+      task.start();
     }
-    if (operation.isHeld?.() === true) return;
-    // A timer that is in the state is already set.
-    if (type === "timer" && timedOperation(slot.run, operation.key) !== undefined) return;
-    const task = createTask({ slot, operation, term: this.term, owner: this });
-    slot.tasks.set(operation.key, task);
-    task.start();
+    // The graph, or the release of the cluster, offers it again.
+    else if (executor !== null && wait !== "graph" && wait !== "clusterHeld")
+      (executor.lead.queue ??= []).push(operation);
+  }
+
+  /**
+   * A run with events after its pause cannot catch up. Its steps get their tasks anyway, which mark them as not started: once the run is
+   * suspended, only the log could tell.
+   */
+  #markPausedSteps(slot: RunSlot, executor: RunExecutor): void {
+    if (slot.progress.state !== "catchingUp" || executor.hasUnrecordedPatch) return;
+    for (const operation of executor.pending()) {
+      const { key, work, stoppedBy } = operation;
+      if (work.type !== "step" || stoppedBy !== null || slot.run.pending(key) !== undefined)
+        continue;
+      if (slot.tasks.has(key) || hasStarted({ slot, operation }, undefined) !== "no") continue;
+      const outcome = executor.findAhead(({ command }) => "key" in command && command.key === key);
+      if (outcome === undefined) this.#task(slot, operation, executor);
+    }
   }
 
   /** Releases an operation that was settled by something other than its own event. */
@@ -392,19 +409,20 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const { key, scope, work } = operation;
     const task = slot.tasks.get(key);
     const hasRows = timedOperation(slot.run, key) !== undefined || task?.hasRows === true;
+    const known = slot.run.pending(key);
     const isCutOff =
       work.type === "step" &&
       work.settings.isAtMostOnce &&
       task?.hasEnded !== true &&
-      timedOperation(slot.run, key) === undefined;
+      known?.deadline === null &&
+      hasStarted({ slot, operation }, known, task) !== "no";
     if (task !== undefined) {
       slot.tasks.delete(key);
       task.abandon(scope.cancelledBy ?? new CancelledError({ what: "The operation", reason: "" }));
     }
     // A fork must know that the attempt has started. The rows of a cancelled run tell it; otherwise the history does.
     if (isCutOff && slot.run.cancelRequested) return;
-    const hasStarted = (slot.run.pending(key)?.progress?.startedAttempt ?? 0) > 0;
-    if (isCutOff && hasStarted && slot.executor?.call.rules.recordsStartedSteps === true) {
+    if (isCutOff && slot.executor?.call.rules.recordsStartedSteps === true) {
       const outcome = interruption(operation, 1);
       this.#own.propose(
         slot,
@@ -540,68 +558,6 @@ export interface DispatcherOptions extends StepCalls {
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
 }
 
-/** Keys of the steps whose functions were called in the current turn. The array is reused: emptying it would free its memory. */
-export class CalledKeys {
-  readonly #keys: string[] = [];
-  #count = 0;
-
-  add(key: string): void {
-    this.#keys[this.#count] = key;
-    this.#count += 1;
-  }
-
-  clear(): void {
-    this.#count = 0;
-  }
-
-  toArray(): string[] {
-    return this.#keys.slice(0, this.#count);
-  }
-}
-
-/** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */
-class Drains {
-  readonly #hasRunningSteps: () => boolean;
-  #waiting: (() => void)[] = [];
-  /** Number of workflow functions that still have events to consume, and so may call more steps. */
-  #following = 0;
-
-  /** `hasRunningSteps`: true while an attempt is in flight, or something that the next leader must know is not committed yet. */
-  constructor(hasRunningSteps: () => boolean) {
-    this.#hasRunningSteps = hasRunningSteps;
-  }
-
-  /** Calls back when nothing is in flight and all live workflow functions have consumed their events. */
-  wait(slots: Iterable<RunSlot>, onDrained: () => void): void {
-    this.#waiting.push(onDrained);
-    for (const slot of slots) if (slot.progress.state === "live") this.#follow(slot);
-    this.check();
-  }
-
-  /** Called when a step of this run has settled, so its workflow function continues. */
-  settled(slot: RunSlot): void {
-    if (this.#waiting.length === 0) return;
-    if (!slot.progress.isEvicted) this.#follow(slot);
-    this.check();
-  }
-
-  /** Notifies the waiting callers if the drain is complete. */
-  check(): void {
-    if (this.#following > 0 || this.#hasRunningSteps()) return;
-    const callbacks = this.#waiting;
-    this.#waiting = [];
-    for (const onDrained of callbacks) onDrained();
-  }
-
-  #follow(slot: RunSlot): void {
-    this.#following += 1;
-    slot.whenSettled(() => {
-      this.#following -= 1;
-      this.check();
-    });
-  }
-}
-
 /** Creates the task for a pending operation. */
 function createTask(options: TaskOptions): Task {
   const { work } = options.operation;
@@ -623,139 +579,5 @@ function createTask(options: TaskOptions): Task {
       return new ProposalTask(options);
     default:
       return unreachable(work);
-  }
-}
-
-interface OwnProposalsOptions {
-  readonly proposals: Proposals;
-  readonly historyLimits: HistoryLimits;
-  readonly logger: Logger;
-}
-
-/**
- * Proposes the commands that runs issue themselves (operations, timers, ends) in the leader's term.
- *
- * Invariant: no such command takes a history over its limits. The run fails instead.
- */
-class OwnProposals {
-  readonly #proposals: Proposals;
-  readonly #historyCapacity: HistoryCapacity;
-  /** Called when a run is about to fail. */
-  readonly #failing: (slot: RunSlot) => void;
-  readonly #leader: Pick<Dispatcher, "term">;
-
-  constructor(
-    options: OwnProposalsOptions,
-    leader: Pick<Dispatcher, "term">,
-    failing: (slot: RunSlot) => void,
-  ) {
-    this.#leader = leader;
-    this.#proposals = options.proposals;
-    this.#historyCapacity = new HistoryCapacity(options);
-    this.#failing = failing;
-  }
-
-  /** Called when this node starts to lead. */
-  startTerm(): void {
-    this.#historyCapacity.startTerm();
-  }
-
-  /** Returns false if the command was not proposed; its owner is then never called. */
-  propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
-    const { term } = this.#leader;
-    if (term === null) return false;
-    const encoded = encodeCommand(command);
-    const full = this.#historyCapacity.fullFor(slot, command.type, encoded.length);
-    if (full !== null) {
-      this.#endFull(slot, full);
-      return false;
-    }
-    this.#proposals.propose({ command: encoded, term, source: "engine", owner });
-    return true;
-  }
-
-  /** Removes an operation's rows from the state. */
-  cancelTimer(slot: RunSlot, key: string): void {
-    this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NO_OWNER);
-  }
-
-  /** Fails a run whose own operations would make its history too large. Acts once per term. */
-  #endFull(slot: RunSlot, full: FullHistory): void {
-    const { term } = this.#leader;
-    if (slot.fullIn === term) return;
-    slot.fullIn = term;
-    this.#failing(slot);
-    const failure = failureOf(new HistoryLimitError(full));
-    const consumedThrough = slot.run.lastSeq;
-    this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
-  }
-}
-
-/** Commands of a run that grow its history, except those that end it. */
-const GROWS: ReadonlySet<Command["type"]> = new Set([
-  "Checkpoint",
-  "UpdateCompleted",
-  "AttributesSet",
-  "StepAttemptFailed",
-  "TimerFired",
-  "Send",
-] as const);
-
-/** The limits and the size of a full history: the fields of a HistoryLimitError. */
-type FullHistory = HistoryLimits & {
-  readonly workflowId: string;
-  readonly historyLength: number;
-  readonly historyBytes: number;
-};
-
-/** Checks whether a run's history has capacity for the run's own commands, and warns once per term about a large history. */
-class HistoryCapacity {
-  readonly #limits: HistoryLimits;
-  readonly #logger: Logger;
-  /** Runs for which a warning was logged in this term. */
-  #large = new WeakSet<RunSlot>();
-
-  constructor({ historyLimits, logger }: { historyLimits: HistoryLimits; logger: Logger }) {
-    this.#limits = historyLimits;
-    this.#logger = logger;
-  }
-
-  /** Starts a term: each large run gets a new warning. */
-  startTerm(): void {
-    this.#large = new WeakSet();
-  }
-
-  /** Returns null if a command of `bytes` fits into the run's history. */
-  fullFor(slot: RunSlot, type: Command["type"], bytes: number): FullHistory | null {
-    // A timer may fire while its run is out of memory and its backlog unknown. So the next is checked.
-    if (!GROWS.has(type) && type !== "TimerSet") return null;
-    const addedBytes = type === "TimerSet" ? null : bytes;
-    const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
-    const size = { historyLength, historyBytes };
-    const standing = historyLimitStatus(size, this.#limits, addedBytes);
-    if (standing === "fine") return null;
-    const found = { workflowId, ...this.#limits, ...size };
-    if (standing === "full" && !this.#fitsBesideBacklog(slot, addedBytes)) return found;
-    if (!this.#large.has(slot)) {
-      this.#large.add(slot);
-      this.#logger.warn({ ...found, runNumber }, "the run's history has reached half of its limit");
-    }
-    return null;
-  }
-
-  /**
-   * Messages that wait for an exclusive handler must not take the room that handling them needs.
-   * Events that the function has not consumed may be such messages, up to the size of the limit.
-   */
-  #fitsBesideBacklog({ run, executor }: RunSlot, addedBytes: number | null): boolean {
-    const { historyEventsMax, historyBytesMax } = this.#limits;
-    const backlog = executor?.signals.backlog(true);
-    const length = (executor?.consumedThrough ?? -1) + 1 - (backlog?.historyLength ?? 0);
-    const bytes = (executor?.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
-    const size = {
-      historyLength: Math.max(length, run.historyLength - historyEventsMax),
-      historyBytes: Math.max(bytes, run.historyBytes - historyBytesMax),
-    };
-    return historyLimitStatus(size, this.#limits, addedBytes) !== "full";
   }
 }

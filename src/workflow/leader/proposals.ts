@@ -99,6 +99,11 @@ export class Proposals {
     return this.#waiting.length > 0;
   }
 
+  /** True while a proposal is on its way to the log, or waits for capacity. */
+  get hasUncommitted(): boolean {
+    return !this.#requests.isEmpty || this.congested;
+  }
+
   /** Sets the command level that all members support. Newer commands are not proposed. */
   knownToAll(level: number): void {
     const isHigher = level > this.#knownLevel;

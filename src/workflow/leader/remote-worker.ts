@@ -224,7 +224,10 @@ export class RemoteWorker implements StepWorker {
     }
     const answer = await link.request(replicaId, "steps", payload);
     if (this.#isOver) return false;
-    if (answer.type === "answered") return this.#answered(answer.payload, sentAt);
+    if (answer.type === "answered") {
+      for (const attempt of attempts) attempt.isDelivered = true;
+      return this.#answered(answer.payload, sentAt);
+    }
     if (answer.type !== "unclear") {
       for (const attempt of isNew) attempt.isMaybeThere = false;
       this.#state = answer.type === "tooOld" ? "tooOld" : "away";
@@ -399,6 +402,8 @@ export class RemoteAttempt {
   readonly lastHeartbeat: Uint8Array | null;
   /** True if the worker has or may have received it. */
   isMaybeThere: boolean;
+  /** True once the worker has acknowledged the assignment. */
+  isDelivered = false;
   /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
   mayStartUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;

@@ -77,6 +77,7 @@ export class RunSlot {
   /** Starts the steps that were held during a pause, once the function has reached the resume event. */
   resumeFromPause(): void {
     if (this.executor?.hasResumed !== true || this.isPaused) return;
+    if (this.progress.state === "catchingUp") return;
     this.executor.hasResumed = false;
     for (const task of this.tasks.values()) task.resumed();
   }

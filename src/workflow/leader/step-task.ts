@@ -9,17 +9,12 @@
  * long-running attempt is recorded in the log, and the next leader waits for it there.
  */
 
-import { createHash } from "node:crypto";
 import type { PendingOperation } from "../../machine/effects.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import {
-  type Command,
-  type Failure,
-  ID_BYTES,
-  type Outcome,
-} from "../../model/commands/command.ts";
-import type { NotStartedReason, StepAssignment } from "../../model/commands/step-messages.ts";
+import type { Command, Outcome } from "../../model/commands/command.ts";
+import type { NotStartedReason } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
+import { InvariantError } from "../../util/assert.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
 import {
   type AttemptEnd,
@@ -30,30 +25,32 @@ import {
 import {
   attemptAfterLoss,
   firstAttempt,
-  longRunningAttempt,
   type NextAttempt,
   type Retry,
   type StepBefore,
   StepRetries,
 } from "../attempt/step-retries.ts";
-import type { StepRun, StepRunOwner } from "../attempt/step-run.ts";
+import type { StepRun } from "../attempt/step-run.ts";
 import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
-import { notStartedNote, type StepRemains, takeEvictedStep } from "./backlog.ts";
+import { type StepRemains, takeEvictedStep } from "./backlog.ts";
+import { outliveTerm, reattach, recordWorker, remoteAttempt } from "./long-attempts.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
-import {
-  RemoteAttempt,
-  type RemoteAttemptEnd,
-  type RemoteAttemptOwner,
-  type RemoteWorker,
-} from "./remote-worker.ts";
+import { RemoteAttempt, type RemoteAttemptEnd, type RemoteAttemptOwner } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
+import { pauseRunOf } from "./step-pause.ts";
+import {
+  hasStarted,
+  notStartedNote,
+  recordAttemptStart,
+  type StartResult,
+  startWithdrawal,
+} from "./step-start.ts";
 import { type LostAttempt, StepStop } from "./step-stop.ts";
 import {
   checkedOutcome,
   failedOutcome,
   interruption,
   lateOutcome,
-  mayHaveStarted,
   refOf,
   reportedDuration,
   reportFailure,
@@ -62,11 +59,10 @@ import {
   type TaskOptions,
   type TaskOwner,
 } from "./task.ts";
-import { timedOperation } from "./timers.ts";
-import type { StepPlacement } from "./workers.ts";
+import type { StepPlacement } from "./waiting-steps.ts";
 
 /**
- * - `ready`: the next attempt starts when the lease, the log and a worker allow it.
+ * - `ready`: the next attempt starts when the gate allows it.
  * - `paused`: only the run's pause keeps the step from starting.
  * - `recordingStart`: the start of the next attempt, or its withdrawal, is on its way to the log.
  * - `running`: an attempt is in flight, here or on another worker.
@@ -85,12 +81,24 @@ type TaskState =
   | "proposed"
   | "abandoned";
 
+/** The states from which each state can be entered. A task can be abandoned in any state. */
+const ENTERED_FROM: Readonly<Record<Exclude<TaskState, "abandoned">, readonly TaskState[]>> = {
+  ready: ["paused", "recordingStart", "running", "retryDelay"],
+  paused: ["ready", "recordingStart"],
+  recordingStart: ["ready", "running"],
+  running: ["ready"],
+  pausingRun: ["running"],
+  retryDelay: ["ready", "running", "pausingRun"],
+  proposed: ["running", "ready", "paused", "recordingStart", "pausingRun", "retryDelay"],
+};
+
 /** The leader's work on one step. */
 export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
   operation: Operation;
   isKnownSlow = false;
+  isOnTrial = false;
   inFlightAt: number | null = null;
   readonly #owner: TaskOwner;
   #work: StepWork;
@@ -98,7 +106,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** The attempt in flight; null unless the task is running. */
   #attempt: StepAttempt | RemoteAttempt | null = null;
   /** The step's placement; null if it can only run here. */
-  readonly #placement: StepPlacement | null;
+  readonly placement: StepPlacement | null;
   /** Latest attempt that this task has started or recorded; null before the first. */
   #newest: number | null = null;
   /** Whether an earlier task may have started an attempt. Cached, because this task's own commands change the answer. */
@@ -131,7 +139,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.operation = operation;
     this.#work = work;
     const evicted = slot.evictedSteps === null ? null : takeEvictedStep(slot, operation.key);
-    this.#placement = evicted?.placement ?? owner.workers.placementOf(this, work);
+    this.placement = evicted?.placement ?? owner.workers.placementOf(this, work);
     if (evicted === null) return;
     evicted.placement.task = this;
     this.#isMarkedNotStarted = evicted.note === "proposed";
@@ -144,6 +152,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   get currentAttempt(): StepAttempt | RemoteAttempt | null {
     return this.#attempt;
+  }
+
+  get hasLostAttempt(): boolean {
+    return this.#lost === "latest";
   }
 
   get hasRows(): boolean {
@@ -166,15 +178,15 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   get isOnlyQueued(): boolean {
-    if (this.#state !== "ready" || this.#placement?.isWaiting !== true) return false;
+    if (this.#state !== "ready" || this.placement?.isWaiting !== true) return false;
     if (this.#recordedAttempt !== null || this.inFlightAt !== null) return false;
     // Its total timeout has just expired.
-    if (this.#work.settings.totalTimeoutMs !== null && this.#placement.timer === null) return false;
+    if (this.#work.settings.totalTimeoutMs !== null && this.placement.timer === null) return false;
     return (this.slot.run.pending(this.operation.key)?.attempt ?? 0) >= this.attempts;
   }
 
   start(): void {
-    if (this.#state === "paused") this.#becomeReady();
+    if (this.#state === "paused") this.#become("ready");
     if (this.#state !== "ready") return;
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
@@ -202,7 +214,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   retryDue(): void {
     if (this.#state !== "retryDelay") return;
-    this.#becomeReady();
+    this.#become("ready");
     this.start();
   }
 
@@ -222,17 +234,17 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   evict(): StepRemains | null {
-    if (this.#placement === null || !this.isOnlyQueued) return null;
+    if (this.placement === null || !this.isOnlyQueued) return null;
     this.#becomeAbandoned();
     const isNoted = this.#isMarkedNotStarted && this.#newest === null;
     const note = isNoted ? "proposed" : this.#needsNote() ? "missing" : "needless";
-    return { key: this.operation.key, placement: this.#placement, note };
+    return { key: this.operation.key, placement: this.placement, note };
   }
 
   maybeLongRunning(): void {
     if (!(this.#attempt instanceof StepAttempt)) return;
     const elapsedMs = this.#elapsedMs.bind(this);
-    const known = { owner: this.#owner, work: this.#work, placement: this.#placement, elapsedMs };
+    const known = { owner: this.#owner, work: this.#work, placement: this.placement, elapsedMs };
     this.#attempt = outliveTerm(this, this.#attempt, known) ?? this.#attempt;
     if (this.#attempt instanceof StepAttempt) return;
     this.#hasRows = true;
@@ -251,7 +263,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#stop?.clear();
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#owner.workers.leave(this.#placement, true);
+    this.#owner.gate.leave(this, true);
     this.#owner.attemptSettled(this);
     attempt?.abandon(reason);
   }
@@ -268,7 +280,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#tookMs = tookMs;
     this.#attempt = null;
     if (this.#lost === "latest") this.#lost = "earlier";
-    if (this.#placement !== null) this.#owner.workers.leave(this.#placement);
+    if (this.placement !== null || this.isOnTrial) this.#owner.gate.leave(this);
     if (end.type === "returned") {
       this.#becomeProposed(stepOutcome(this.operation, end.value, this.#owner.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
@@ -314,7 +326,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#notStarted(attempt, end.why);
       return;
     }
-    this.#owner.workers.leave(this.#placement);
+    this.#owner.gate.leave(this);
     const isLost = end.type !== "outcome" && end.type !== "retry" && end.type !== "outOfTime";
     if (isLost) this.#lost = "latest";
     else if (this.#lost === "latest") this.#lost = "earlier";
@@ -340,12 +352,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** Takes over from an earlier task: notes a lost attempt, or awaits one that is still running. */
   #recover(known: PendingOperation | undefined): void {
     if (this.#mayHaveStarted === null) {
-      this.#mayHaveStarted = mayHaveStarted(this, known);
-      const isRecorded = (known?.progress?.startedAttempt ?? 0) > 0;
-      if (this.#work.settings.isAtMostOnce ? isRecorded : this.#mayHaveStarted)
-        this.#lost = "latest";
+      this.#mayHaveStarted = hasStarted(this, known) !== "no";
+      if (this.#mayHaveStarted) this.#lost = "latest";
     }
-    const longRunning = known === undefined ? null : reattach(known, this.#owner, this.#placement);
+    const longRunning = known === undefined ? null : reattach(known, this.#owner, this.placement);
     if (longRunning === null) return;
     this.#hasRows = true;
     this.#recordedAttempt = longRunning;
@@ -353,20 +363,18 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#becomeRunning(longRunning, true);
   }
 
-  /** Acquires a worker and returns true, unless the step has to wait or is out of time. */
+  /** Returns true if the gate lets the step start now. Otherwise the step waits, or is out of time. */
   #mayStart(known: PendingOperation | undefined): boolean {
     const owner = this.#owner;
-    const placement = this.#placement;
-    const leftMs = this.#totalLeftMs();
-    const retry = known && timedOperation(this.slot.run, this.operation.key);
-    // An attempt whose start is recorded counts as started, so a pause does not stop it.
-    if (this.slot.isPaused && this.#recordedAttempt === null) this.#becomePaused();
+    const work = this.#work;
+    const wait = owner.gate.stepWait(this.slot, this.#recordedAttempt !== null, known);
+    const leftMs =
+      work.settings.totalTimeoutMs === null ? null : totalLeftMs(work, this.#elapsedMs());
+    if (wait === "paused") this.#becomePaused();
     else if (leftMs === 0)
-      this.#becomeProposed(lateOutcome(this, owner, { work: this.#work, placement }));
-    else if (retry !== undefined && retry.deadline > owner.machineTimeNow())
-      this.#becomeRetryDelay();
-    else if (owner.mayStart(this))
-      return placement === null || owner.workers.acquire(placement, leftMs);
+      this.#becomeProposed(lateOutcome(this, owner, { work, placement: this.placement }));
+    else if (wait === "retryDelay") this.#become("retryDelay");
+    else return owner.gate.admit(this, wait, leftMs, known);
     return false;
   }
 
@@ -410,9 +418,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** Ends a cancelled step that has been waited for long enough. */
   #giveUp(stop: StepStop): void {
     if (this.hasEnded) return;
+    if (hasStarted(this, undefined, this) !== "no") this.#lost = "latest";
     const attempt = this.#attempt;
     this.#attempt = null;
-    if (attempt !== null) this.#lost = "latest";
     this.#becomeProposed(stop.outcome(this.#lost));
     attempt?.abandon(this.operation.scope.cancelledBy as Error);
   }
@@ -420,8 +428,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** The worker did not start the attempt: offer the same attempt again. */
   #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
     const { workers } = this.#owner;
-    if (this.#placement !== null) workers.refused(this.#placement, why);
-    this.#becomeReady();
+    if (this.placement !== null) workers.refused(this.placement, why);
+    this.#become("ready");
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;
     this.#startAgain();
@@ -438,9 +446,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   #remoteRetry(attempt: number, end: Extract<RemoteAttemptEnd, { readonly type: "retry" }>): void {
     const { failure, delayMs, lastHeartbeat, isExhausted = false } = end;
-    const isUncounted = !this.#work.settings.isAtMostOnce && isEngineFailure(failure);
     if (lastHeartbeat !== null) this.#heartbeats().keep(lastHeartbeat);
-    const retry = { attempt, error: errorOf(failure), failure, delayMs, isUncounted };
+    const retry = { attempt, error: errorOf(failure), failure, delayMs };
     if (isExhausted) this.#becomePausingRun(retry);
     else this.#retry(retry);
   }
@@ -463,7 +470,6 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       known,
       isAtMostOnce: this.#work.settings.isAtMostOnce,
       mayHaveStarted: this.#mayHaveStarted === true,
-      mayHaveRunBeforeFork: this.#work.mayHaveRun === true,
       isNotedNotStarted: this.#isMarkedNotStarted,
     };
   }
@@ -477,7 +483,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else if (this.#isMarkedNotStarted && this.operation.outlivesCancel)
       this.#becomeRecordingStart(1, false);
     else {
-      if (this.#isMarkedNotStarted) clearNotStartedNote(this, this.#owner);
+      // It does not wait for the commit, so that a held step starts before later ones.
+      if (this.#isMarkedNotStarted) this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
       this.#becomeRunning(1);
     }
   }
@@ -489,15 +496,15 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
     const decision = this.#retries.decide(this.#work, failed);
     if (decision.type === "fail") this.#fail(error, attempt);
-    else if (decision.type === "pause")
-      this.#becomePausingRun({ ...failed, ...decision, delayMs: 0 });
+    else if (decision.type === "pause") this.#becomePausingRun({ ...failed, delayMs: 0 });
     else this.#retry({ ...failed, ...decision });
   }
 
-  #retry({ attempt, error, failure, delayMs, isUncounted }: Retry, isExhausted = false): void {
+  #retry({ attempt, error, failure, delayMs }: Retry, isExhausted = false): void {
     if (this.#stop?.allows(attempt + 1, this.#lost) === false) return this.#fail(error, attempt);
-    this.#becomeRetryDelay();
+    this.#become("retryDelay");
     this.#hasRows = true;
+    const isUncounted = !this.#work.settings.isAtMostOnce && isEngineFailure(failure);
     const report = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
     this.#owner.failures.attemptFailed(this, report);
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
@@ -517,28 +524,26 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return Math.max(0, this.#owner.machineTimeNow() - this.operation.counted.since);
   }
 
-  /** Reads the clock only if the step has a total timeout. */
-  #totalLeftMs(): number | null {
-    return this.#work.settings.totalTimeoutMs === null
-      ? null
-      : totalLeftMs(this.#work, this.#elapsedMs());
-  }
-
   // ---- transitions
 
-  #becomeReady(): void {
-    this.#state = "ready";
+  /** Checks the state that the task leaves. No attempt is in flight in a transition. */
+  #become(state: keyof typeof ENTERED_FROM): void {
+    if (this.#attempt !== null || !ENTERED_FROM[state].includes(this.#state))
+      throw new InvariantError(
+        `step ${this.operation.key} is ${this.#state}, and becomes ${state}`,
+      );
+    this.#state = state;
   }
 
   /** Holds the step until the run resumes, and marks it as not started for a later leader. */
   #becomePaused(): void {
-    this.#state = "paused";
-    this.#owner.workers.leave(this.#placement);
+    this.#become("paused");
+    this.#owner.gate.leave(this);
     this.markNotStarted();
   }
 
   #becomeRecordingStart(attempt: number, interrupted: boolean): void {
-    this.#state = "recordingStart";
+    this.#become("recordingStart");
     this.#hasRows = true;
     this.#owner.attemptStartRecorded(this);
     const settled = (result: StartResult): void => {
@@ -550,7 +555,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#recordedAttempt = attempt;
       this.#owner.inTurn(this, () => {
         if (this.#state !== "recordingStart") return;
-        this.#becomeReady();
+        this.#become("ready");
         this.start();
       });
     };
@@ -559,21 +564,20 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   /** Removes the record of a first attempt that has not started. The next leader would count it as interrupted. */
   #becomeWithdrawingStart(): void {
-    this.#state = "recordingStart";
+    this.#become("recordingStart");
     this.#newest = null;
     this.#recordedAttempt = null;
     this.#isMarkedNotStarted = false;
-    const { key } = this.operation;
-    this.#proposeNote({ type: "TimerCancelled", ...refOf(this.slot), key }, (outcome) => {
+    this.#proposeNote(startWithdrawal(this), (outcome) => {
       if (outcome.type !== "committed" || this.hasEnded) return this.proposalSettled(outcome);
-      this.#becomeReady();
+      this.#become("ready");
       this.#startAgain();
     });
   }
 
   #becomeRunning(number: number, isWorkerRecorded = false): void {
     const isStartRecorded = this.#recordedAttempt !== null;
-    this.#state = "running";
+    this.#become("running");
     this.#newest = number;
     this.#recordedAttempt = null;
     this.#tookMs = 0;
@@ -581,7 +585,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const owner = this.#owner;
     const work = this.#work;
     owner.attemptStarted(this);
-    const worker = this.#placement?.remoteWorker ?? null;
+    const worker = this.placement?.remoteWorker ?? null;
     if (worker !== null) {
       const elapsedMs = this.#elapsedMs.bind(this);
       const options = { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs };
@@ -597,12 +601,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       term: this.term,
       node: owner,
       scheduler: owner.scheduler,
-      totalLeftMs: this.#totalLeftMs(),
+      totalLeftMs:
+        work.settings.totalTimeoutMs === null ? null : totalLeftMs(work, this.#elapsedMs()),
       slot: this.slot,
       owner: this,
     });
     this.#attempt = attempt;
-    if (this.#placement?.runOn === "auto") owner.workers.busyTimes.start(this.#placement, attempt);
+    if (this.placement?.runOn === "auto") owner.workers.busyTimes.start(this.placement, attempt);
     else attempt.start();
   }
 
@@ -611,27 +616,23 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     // A pause would hold up the clean-up.
     if (this.#stop !== null) return this.#fail(retry.error, retry.attempt);
     this.#beats?.stop();
-    this.#state = "pausingRun";
+    this.#become("pausingRun");
     const paused = (): void => {
       if (this.#state === "pausingRun") this.#retry(retry, true);
     };
     pauseRunOf(this, this.#owner, { ...retry, paused });
   }
 
-  #becomeRetryDelay(): void {
-    this.#state = "retryDelay";
-  }
-
   #becomeProposed(outcome: Outcome): void {
     if (this.#state === "abandoned") return;
-    this.#state = "proposed";
+    this.#become("proposed");
     this.#beats?.stop();
-    if (this.#placement !== null) this.#owner.workers.leave(this.#placement);
+    if (this.placement !== null || this.isOnTrial) this.#owner.gate.leave(this);
     if (this.#stop !== null) this.#stop.ended(outcome, this.#lost);
     else if (outcome.type === "failure") reportFailure(this, this.#owner, outcome);
     const { run, runId } = this.slot;
     const { key } = this.operation;
-    const tookMs = reportedDuration(this.#tookMs, this.#owner);
+    const tookMs = this.#tookMs === 0 ? undefined : reportedDuration(this.#tookMs, this.#owner);
     const call = this.operation.facts;
     // A fork must know that the step ran beside those events, not after them.
     const isLate =
@@ -650,195 +651,4 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#state = "abandoned";
     this.#beats?.stop();
   }
-}
-
-/** The result of recording a start. `paused`: the run was paused first. */
-type StartResult = "recorded" | "paused" | "termEnded";
-
-/** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
-function recordAttemptStart(
-  task: Task,
-  owner: TaskOwner,
-  {
-    settled,
-    ...attempt
-  }: { attempt: number; interrupted: boolean; settled: (result: StartResult) => void },
-): void {
-  const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
-  owner.propose({ type: "StepAttemptStarted", ...command }, task, {
-    proposalSettled: (outcome) => {
-      settled(startResultOf(outcome));
-    },
-  });
-}
-
-function startResultOf(outcome: ProposalOutcome): StartResult {
-  if (outcome.type !== "committed") return "termEnded";
-  const { result } = outcome;
-  return result.type === "ignored" && result.reason === "paused" ? "paused" : "recorded";
-}
-
-/** Maximum length of the error text in a pause reason. */
-const TEXT_MAX = 500;
-
-/**
- * Pauses the run of a step whose attempts are exhausted, and calls `paused` once that is committed. The pause is committed before the
- * failed attempt, so no further attempt can start between the two.
- */
-function pauseRunOf(
-  task: Task,
-  owner: TaskOwner,
-  { attempt, failure, paused }: { attempt: number; failure: Failure; paused: () => void },
-): void {
-  const { slot, operation } = task;
-  const { workflowId, runId } = refOf(slot);
-  const { key, name } = operation;
-  const error = `${failure.name}: ${failure.message}`.slice(0, TEXT_MAX);
-  // Every leader derives the same request id, so the run is paused once for this attempt.
-  const hash = createHash("sha256").update(runId).update(`${key} ${attempt}`).digest();
-  const requestId = new Uint8Array(hash.subarray(0, ID_BYTES));
-  const count = attempt === 1 ? "1 attempt" : `${attempt} attempts`;
-  const reason = `step ${JSON.stringify(name)} failed after ${count}: ${error}`;
-  const call = { workflowId, runNumber: slot.run.runNumber, requestId, reason, stepKey: key };
-  owner.propose({ type: "Pause", ...call }, task, {
-    proposalSettled: (outcome) => {
-      if (outcome.type === "committed") paused();
-    },
-  });
-}
-
-/**
- * Removes the not-started note when the step starts after all. The caller does not wait for the commit, so that a held step starts before
- * later ones.
- */
-function clearNotStartedNote(task: Task, owner: TaskOwner): void {
-  const command = { ...refOf(task.slot), key: task.operation.key };
-  owner.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
-}
-
-/** The task that owns an attempt. */
-type AttemptTask = Task & StepRunOwner & RemoteAttemptOwner;
-
-/** The parameters of a new attempt. */
-interface NewAttempt {
-  readonly owner: TaskOwner;
-  readonly work: StepWork;
-  readonly number: number;
-  /** True if the attempt's start is in the log. */
-  readonly isStartRecorded: boolean;
-  /** True if the log records its worker, where it continues. */
-  readonly isWorkerRecorded: boolean;
-  /** Returns the time since the step was called or its run last resumed, in ms. */
-  readonly elapsedMs: () => number;
-}
-
-/** Assigns an attempt to a worker. */
-function remoteAttempt(
-  task: AttemptTask,
-  { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs }: NewAttempt,
-  worker: RemoteWorker,
-): RemoteAttempt {
-  // No spread, because this runs for every step that is sent away.
-  return new RemoteAttempt({
-    workflowId: task.slot.run.workflowId,
-    runId: task.slot.runId,
-    work,
-    number,
-    isStartRecorded,
-    isWorkerRecorded,
-    elapsedMs,
-    worker,
-    operation: task.operation,
-    lastHeartbeat: task.heartbeatBefore(),
-    scheduler: owner.scheduler,
-    owner: task,
-  });
-}
-
-/** Records the worker of a long-running attempt in the log, so that the next leader waits for it there. */
-function recordWorker(
-  task: Task,
-  owner: TaskOwner,
-  { number: attempt, replicaId }: Pick<RemoteAttempt, "number" | "replicaId">,
-): void {
-  const command = { key: task.operation.key, attempt, replicaId, ...refOf(task.slot) };
-  owner.propose({ type: "StepPlaced", ...command }, task, NO_OWNER);
-}
-
-/**
- * Reattaches to an attempt that has been running on a worker since an earlier term. Returns its number, or null if there is no such
- * attempt or worker.
- */
-function reattach(
-  known: PendingOperation,
-  owner: TaskOwner,
-  placement: StepPlacement | null,
-): number | null {
-  const longRunning = longRunningAttempt(known);
-  if (longRunning === null || placement === null) return null;
-  return owner.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
-}
-
-// A long-running attempt that the leader started itself is handed to its node's worker side (workflow/worker/). From then on it is like a
-// remote attempt: the log records its worker, and it outlives the term.
-
-/** An attempt is long-running after this time, in ms. Its worker is then in the log by the time it is a second old. */
-export const LONG_RUNNING_MS = 700;
-
-/** An attempt that this node started as the leader. */
-export interface OwnAttempt {
-  readonly attempt: StepAttempt;
-  readonly slot: RunSlot;
-  readonly operation: Operation;
-  readonly work: StepWork;
-  /** The assignment that a remote leader would have sent for it. */
-  readonly assignment: StepAssignment;
-  readonly term: number;
-}
-
-/** The context of an attempt that may be long-running. */
-interface MaybeLongRunning {
-  readonly owner: TaskOwner;
-  readonly work: StepWork;
-  readonly placement: StepPlacement | null;
-  /** Returns the time since the step was called or its run last resumed, in ms. */
-  readonly elapsedMs: () => number;
-}
-
-/**
- * Lets an attempt outlive this term. Returns null if it is not long-running, if no other node can lead, or if some member does not support
- * recorded workers.
- */
-function outliveTerm(
-  task: AttemptTask,
-  attempt: StepAttempt,
-  { placement, ...known }: MaybeLongRunning,
-): RemoteAttempt | null {
-  const { owner, work, elapsedMs } = known;
-  const { number, tookMs } = attempt;
-  if (tookMs < LONG_RUNNING_MS || placement === null || !owner.hasMoreToReport) return null;
-  const { slot, operation, term } = task;
-  const assignment: StepAssignment = {
-    ...refOf(slot),
-    key: operation.key,
-    attempt: number,
-    // Real offers count from 1.
-    offer: 0,
-    elapsedMs: Math.floor(elapsedMs()),
-    lastHeartbeat: task.heartbeatBefore(),
-    isPlaced: true,
-  };
-  const worker = owner.workers.detachAttempt(placement, {
-    attempt,
-    slot,
-    operation,
-    work,
-    assignment,
-    term,
-  });
-  if (worker === null) return null;
-  const longRunning = { ...known, number, isStartRecorded: true, isWorkerRecorded: true };
-  const placed = remoteAttempt(task, longRunning, worker);
-  recordWorker(task, owner, placed);
-  return placed;
 }

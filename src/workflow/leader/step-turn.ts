@@ -32,3 +32,22 @@ export class StepTurn implements TurnTaker {
     work();
   }
 }
+
+/** Keys of the steps whose functions were called in the current turn. The array is reused: emptying it would free its memory. */
+export class CalledKeys {
+  readonly #keys: string[] = [];
+  #count = 0;
+
+  add(key: string): void {
+    this.#keys[this.#count] = key;
+    this.#count += 1;
+  }
+
+  clear(): void {
+    this.#count = 0;
+  }
+
+  toArray(): string[] {
+    return this.#keys.slice(0, this.#count);
+  }
+}

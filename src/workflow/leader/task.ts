@@ -10,7 +10,6 @@ import {
   StepInterruptedError,
   TypeNotRegisteredError,
 } from "../../errors/index.ts";
-import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command, Outcome } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { OperationRecord } from "../../model/run-record.ts";
@@ -29,7 +28,9 @@ import type { StepRemains } from "./backlog.ts";
 import type { FailureLog } from "./failure-log.ts";
 import type { ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
-import type { StepPlacement, Workers } from "./workers.ts";
+import type { StepGate } from "./step-gate.ts";
+import type { StepPlacement } from "./waiting-steps.ts";
+import type { Workers } from "./workers.ts";
 
 export interface TaskOptions {
   readonly slot: RunSlot;
@@ -58,8 +59,14 @@ export interface Task {
   /** The attempt in flight: on this node, or on the worker with that replica id. Only steps have it. */
   readonly currentAttempt?:
     | { readonly progress: AttemptProgress }
-    | { readonly replicaId: number }
+    | { readonly replicaId: number; readonly isMaybeThere: boolean; readonly isDelivered: boolean }
     | null;
+  /** True if the result of the latest attempt was lost with its node or leader. Only steps have it. */
+  readonly hasLostAttempt?: boolean;
+  /** Null if the step can only run here. Only steps have it. */
+  readonly placement?: StepPlacement | null;
+  /** True while it waits for its trial or has it. Only SuspectSteps changes it, and only steps have it. */
+  isOnTrial?: boolean;
   /** True once the slow-step warning has been logged. */
   isKnownSlow: boolean;
   /** Position in the list of attempts in flight; null if it is not in the list. Only SlowSteps changes it. */
@@ -96,6 +103,8 @@ export interface TaskOwner extends StepNode {
   readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
   readonly workers: Workers;
+  /** Decides when a step may start. */
+  readonly gate: StepGate;
   /** Used to build calls to other runs. */
   readonly sends: SendOwner;
   /** Logs failed attempts and steps. */
@@ -109,8 +118,6 @@ export interface TaskOwner extends StepNode {
   propose(command: Command, task: Task, owner: ProposalOwner): void;
   /** Returns the operation's record in the state, if any. */
   recordOf(task: Task): OperationRecord | undefined;
-  /** Returns false while no function may start; the dispatcher calls `begin` again later. */
-  mayStart(task: Task): boolean;
   /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
   inTurn(task: Task, work: () => void): void;
   /** Called when the task proposes a command that a drain must wait for. */
@@ -190,7 +197,7 @@ export function lateOutcome(
   const { operation } = task;
   const attempts = startedAttempts(task, owner);
   // An at-most-once step that was already started may have run. The workflow must learn that rather than the timeout.
-  const isInterrupted = work.settings.isAtMostOnce && task.attempts === 0 && attempts > 0;
+  const isInterrupted = work.settings.isAtMostOnce && task.hasLostAttempt === true;
   if (isInterrupted) return interruption(operation, 1);
   const cause = totalTimeout(operation.name, work, placement?.waitsFor);
   return failedOutcome(operation, { attempts, cause });
@@ -215,17 +222,6 @@ function startedAttempts(task: Task, owner: TaskOwner): number {
 /** Returns the duration for a command. It is omitted below one millisecond, and while some member does not support it. */
 export function reportedDuration(tookMs: number, owner: TaskOwner): number | undefined {
   return tookMs > 0 && owner.hasMoreToReport ? tookMs : undefined;
-}
-
-/** Whether an earlier task of a step, on any node, may have started an attempt that has not ended. */
-export function mayHaveStarted(
-  { slot, operation }: Task,
-  known: PendingOperation | undefined,
-): boolean {
-  if (known === undefined) return slot.progress.mayHaveDispatched(operation);
-  const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
-  // The start of every attempt is recorded except the first, which may have sent a heartbeat.
-  return startedAttempt > 0 || (known.attempt === 0 && hasHeartbeat);
 }
 
 /** Returns the ids by which commands refer to a slot's run. */

@@ -6,22 +6,21 @@
  * it is replicated state. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
  */
 
-import type { StepQueue } from "../../api/queue.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { NotStartedReason, StepReports } from "../../model/commands/step-messages.ts";
-import { QueueMap } from "../../util/queue-map.ts";
-import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { longRunningAttempt } from "../attempt/step-retries.ts";
-import type { RunOn, StepSettings, StepWork } from "../execution/operation.ts";
+import { invariant } from "../../util/assert.ts";
+import type { TimerHandle } from "../../util/scheduler.ts";
+import type { StepSettings, StepWork } from "../execution/operation.ts";
 import { BusyTimes } from "./busy-times.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
+import { InheritedSteps } from "./inherited-steps.ts";
+import type { OwnAttempt } from "./long-attempts.ts";
 import { attemptId, RemoteWorker, type RemoteWorkerOptions } from "./remote-worker.ts";
-import type { RunSlot } from "./run-slot.ts";
 import type { StepDependencies } from "./step-link.ts";
 import { StepQueues } from "./step-queues.ts";
-import type { OwnAttempt } from "./step-task.ts";
 import type { Task } from "./task.ts";
+import { StepPlacement, type WaitingStepQueue, WaitingSteps } from "./waiting-steps.ts";
 
 /** A node's settings as a worker. */
 export interface WorkerSettings {
@@ -191,7 +190,7 @@ export class Workers {
     return this.#options.self.stepConcurrency < Infinity || queues.length > 0 || !isAnywhere;
   }
 
-  /** Returns true if the step has a worker. Otherwise its task's `begin` is called again when one is available, or after `leftMs`. */
+  /** Returns true if the step has a worker. Otherwise its task's `start` is called again when one is available, or after `leftMs`. */
   acquire(placement: StepPlacement, leftMs: number | null): boolean {
     if (placement.worker !== null) return true;
     if (placement.isWaiting) {
@@ -261,6 +260,17 @@ export class Workers {
     this.#release(placement);
   }
 
+  /** Returns what a waiting step lacks. */
+  waitOf({ runOn, queues, refusedBy }: StepPlacement): "label" | "queue" | "worker" {
+    if (typeof runOn !== "string") {
+      const isAble = (worker: StepWorker): boolean =>
+        worker.hasLabel(runOn.label) && refusedBy?.get(worker) !== "unable";
+      const open = [...this.#others.values()].filter(({ isOpen }) => isOpen);
+      if (![this.#local, ...open].some(isAble)) return "label";
+    }
+    return this.#queues.hasCapacity(queues, this.#options.scheduler.now()) ? "worker" : "queue";
+  }
+
   // ---- private
 
   /** Returns this node's worker side, which runs attempts for any leader. */
@@ -310,6 +320,7 @@ export class Workers {
   #release(placement: StepPlacement): void {
     const { worker } = placement;
     if (worker === null) return;
+    invariant(worker.count > 0, "a step leaves a worker that has none");
     placement.worker = null;
     worker.count -= 1;
     this.#queues.leave(placement.queues);
@@ -469,260 +480,4 @@ function leastBusy<P extends StepWorker>(workers: Iterable<P>): P | null {
     least = load;
   }
   return best;
-}
-
-/** The part of a task that is used while its step waits. */
-export interface WaitingTask extends Pick<Task, "slot" | "start"> {
-  readonly operation: { readonly key: string };
-  /** @defaultValue false */
-  readonly isStartRecorded?: boolean;
-}
-
-/** The placement of one step: the worker of its next attempt, or its wait for one. */
-export class StepPlacement {
-  /** Replaced when the run is evicted, and again when it is hydrated. */
-  task: WaitingTask;
-  readonly runOn: RunOn;
-  readonly queues: readonly StepQueue[];
-  readonly priority: number;
-  /** Sequence number in call order. */
-  readonly number: number;
-  /** The workflow's name and the step's; empty unless it runs on `auto`. */
-  name = "";
-  /** The assigned worker, or null. */
-  worker: StepWorker | null = null;
-  /** True while it waits for a worker or for queue capacity. */
-  isWaiting = false;
-  /** Ends the wait at the step's total timeout; null if it has none or is not waiting. */
-  timer: TimerHandle | null = null;
-  /** Workers that refused the step, with their reasons. */
-  refusedBy: Map<StepWorker, NotStartedReason> | null = null;
-
-  constructor(
-    task: WaitingTask,
-    { runOn, queues, priority }: Pick<StepSettings, "runOn" | "queues" | "priority">,
-    number: number,
-  ) {
-    this.task = task;
-    this.runOn = runOn;
-    this.queues = queues;
-    this.priority = priority;
-    this.number = number;
-  }
-
-  /** The assigned remote worker; null if the step is local or unassigned. */
-  get remoteWorker(): RemoteWorker | null {
-    return this.worker === null || this.worker.isHere ? null : (this.worker as RemoteWorker);
-  }
-
-  /** Describes what the step waits for; null if it is not waiting. */
-  get waitsFor(): string | null {
-    if (!this.isWaiting) return null;
-    const { runOn, queues } = this;
-    const node = typeof runOn === "string" ? "" : ` with the label ${JSON.stringify(runOn.label)}`;
-    const needs = queues.map(({ name }) => `capacity in queue ${JSON.stringify(name)}`);
-    if (node !== "" || needs.length === 0) needs.unshift(`a node${node} with free capacity`);
-    return needs.join(" and ");
-  }
-
-  /** Key of its wait queue. Steps with the same requirements share a queue. */
-  get waitKey(): string {
-    const { runOn, queues } = this;
-    const worker = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
-    return queues.length === 0
-      ? worker
-      : JSON.stringify([worker, ...queues.map(({ name }) => name)]);
-  }
-}
-
-// Order of the steps that wait for a worker or for capacity in a step queue: the highest priority goes first. Within a priority, runs are
-// served round-robin, so that a run with thousands of steps does not delay the others. Within a run, steps go in call order. Every tenth
-// start goes to the longest-waiting step regardless of priority, so none starves.
-
-const OLDEST_EVERY = 10;
-
-/** Steps of one priority, by run. Most runs have one, which needs no array. */
-type Level = QueueMap<RunSlot, StepPlacement | StepPlacement[]>;
-
-/** Waiting steps with the same requirements. */
-class WaitingStepQueue {
-  /** By priority. */
-  readonly #levels = new Map<number, Level>();
-  /** In arrival order. */
-  readonly #all = new QueueMap<StepPlacement, StepPlacement>();
-  /** Monotonic time since which no node has had the required label; null if one has it. */
-  hopelessSince: number | null = null;
-  isWarned = false;
-
-  get size(): number {
-    return this.#all.size;
-  }
-
-  /** The step that has waited longest. */
-  get oldest(): StepPlacement | undefined {
-    return this.#all.first;
-  }
-
-  /** The next step by priority and round-robin order. */
-  get next(): StepPlacement | undefined {
-    let highest = -Infinity;
-    for (const priority of this.#levels.keys()) if (priority > highest) highest = priority;
-    const steps = this.#levels.get(highest)?.first;
-    return Array.isArray(steps) ? steps[0] : steps;
-  }
-
-  [Symbol.iterator](): Iterator<StepPlacement> {
-    return this.#all.values();
-  }
-
-  add(placement: StepPlacement): void {
-    const level: Level = this.#levels.get(placement.priority) ?? new QueueMap();
-    if (level.size === 0) this.#levels.set(placement.priority, level);
-    const steps = level.get(placement.task.slot);
-    if (Array.isArray(steps)) steps.push(placement);
-    else level.set(placement.task.slot, steps === undefined ? placement : [steps, placement]);
-    this.#all.set(placement, placement);
-  }
-
-  /** Removes a step and moves its run to the back. */
-  remove(placement: StepPlacement): void {
-    const level = this.#levels.get(placement.priority);
-    const { slot } = placement.task;
-    const steps = level?.get(slot);
-    if (!this.#all.delete(placement) || level === undefined || steps === undefined) return;
-    level.delete(slot);
-    if (Array.isArray(steps) && steps.length > 1) {
-      steps.splice(steps.indexOf(placement), 1);
-      level.set(slot, steps);
-    }
-    if (level.size === 0) this.#levels.delete(placement.priority);
-  }
-}
-
-/** All waiting steps of one group. */
-export class WaitingSteps implements Iterable<WaitingStepQueue> {
-  readonly #queued = new Map<string, WaitingStepQueue>();
-  #starts = 0;
-
-  get isEmpty(): boolean {
-    return this.#queued.size === 0;
-  }
-
-  [Symbol.iterator](): Iterator<WaitingStepQueue> {
-    return this.#queued.values();
-  }
-
-  /** Whether other steps with the same requirements are waiting. */
-  hasOthers({ waitKey }: StepPlacement): boolean {
-    return this.#queued.has(waitKey);
-  }
-
-  add(placement: StepPlacement): void {
-    const waiting = this.#queued.get(placement.waitKey) ?? new WaitingStepQueue();
-    this.#queued.set(placement.waitKey, waiting);
-    waiting.add(placement);
-  }
-
-  remove(placement: StepPlacement): void {
-    const waiting = this.#queued.get(placement.waitKey);
-    waiting?.remove(placement);
-    if (waiting?.size === 0) this.#queued.delete(placement.waitKey);
-  }
-
-  clear(): void {
-    this.#queued.clear();
-  }
-
-  /** Removes and yields steps in order while they can be assigned. `assigned` tries to assign one and returns whether it did. */
-  *dequeue(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
-    const blocked = new Set<string>();
-    for (;;) {
-      const isOldest = this.#starts % OLDEST_EVERY === OLDEST_EVERY - 1;
-      const placement = this.#first(blocked, isOldest);
-      if (placement === null) return;
-      // The steps after it in its queue have the same requirements.
-      if (!assigned(placement)) blocked.add(placement.waitKey);
-      else {
-        this.#starts += 1;
-        this.remove(placement);
-        yield placement;
-      }
-    }
-  }
-
-  #first(blocked: ReadonlySet<string>, isOldest: boolean): StepPlacement | null {
-    let first: StepPlacement | null = null;
-    for (const [name, waiting] of this.#queued) {
-      const placement = blocked.has(name) ? undefined : isOldest ? waiting.oldest : waiting.next;
-      if (placement === undefined) continue;
-      const isBefore =
-        first === null ||
-        (isOldest || placement.priority === first.priority
-          ? placement.number < first.number
-          : placement.priority > first.priority);
-      if (isBefore) first = placement;
-    }
-    return first;
-  }
-}
-
-/** Maximum time for which a run that is blocked, or whose definition is missing, holds up the step queues, in ms. */
-const WAIT_MS = 1000;
-
-/**
- * Steps that have been running on workers since an earlier term, and that this leader's replay has not reached yet. Until it has, the
- * number of in-flight steps per queue is unknown, because only the workflow function names a step's queues.
- */
-class InheritedSteps {
-  readonly #scheduler: Scheduler;
-  /** Called when none are left. */
-  readonly #onAllMet: () => void;
-  readonly #ids = new Set<string>();
-  #timer: TimerHandle | null = null;
-
-  constructor(scheduler: Scheduler, onAllMet: () => void) {
-    this.#scheduler = scheduler;
-    this.#onAllMet = onAllMet;
-  }
-
-  get isEmpty(): boolean {
-    return this.#ids.size === 0;
-  }
-
-  /** Called when a term starts, with the active runs. */
-  startTerm(runs: Iterable<ActiveRun>): void {
-    for (const run of runs) {
-      const { runId } = run;
-      for (const operation of run.pendingOperations()) {
-        const { key } = operation;
-        if (longRunningAttempt(operation) !== null) this.#ids.add(attemptId({ runId, key }));
-      }
-    }
-    if (!this.isEmpty) this.#after(WAIT_MS);
-  }
-
-  /**
-   * Called when a step is dispatched in this term. Waiting steps are notified asynchronously, because this step is about to take its queue
-   * capacity.
-   */
-  met(step: { readonly runId: Uint8Array; readonly key: string }): void {
-    if (this.isEmpty) return;
-    this.#ids.delete(attemptId(step));
-    if (this.isEmpty) this.#after(0);
-  }
-
-  /** Called when the term ends. */
-  end(): void {
-    this.#ids.clear();
-    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
-    this.#timer = null;
-  }
-
-  #after(delayMs: number): void {
-    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
-    this.#timer = this.#scheduler.setTimeout(() => {
-      this.end();
-      this.#onAllMet();
-    }, delayMs);
-  }
 }

@@ -21,8 +21,8 @@ import {
 import { StepRetries } from "../attempt/step-retries.ts";
 import type { StepNode, StepRun } from "../attempt/step-run.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
+import { LONG_RUNNING_MS, type OwnAttempt } from "../leader/long-attempts.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
-import { LONG_RUNNING_MS, type OwnAttempt } from "../leader/step-task.ts";
 import { failedOutcome, stepOutcome } from "../leader/task.ts";
 
 /** Dependencies shared by all attempts. */

@@ -19,14 +19,15 @@ import {
   type StepAssignments,
   type StepReport,
 } from "../../model/commands/step-messages.ts";
+import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { hexOfId } from "../../util/slab.ts";
 import type { TurnWork } from "../execution/executor-owner.ts";
+import type { OwnAttempt } from "../leader/long-attempts.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
+import { refusalOf } from "../leader/step-gate.ts";
 import type { StepLink } from "../leader/step-link.ts";
-import { mayStartAttempt } from "../leader/step-stop.ts";
-import type { OwnAttempt } from "../leader/step-task.ts";
 import type { WorkerSettings } from "../leader/workers.ts";
 import {
   type AskingLeader,
@@ -336,17 +337,13 @@ export class AssignedSteps {
 
   #start(attempt: AssignedAttempt, slot: RunSlot): void {
     const { key, workflowId, attempt: number } = attempt.assignment;
-    const { executor, run } = slot;
-    const operation = executor?.state === "idle" ? executor.operations.get(key) : undefined;
-    const known = run.pending(key);
-    const newest = Math.max(known?.attempt ?? 0, (known?.progress?.startedAttempt ?? 0) - 1);
+    const refusal = refusalOf(slot, key, number);
+    const operation = slot.executor?.operations.get(key);
     if (attempt.leader.term < this.#term || attempt.isLate) attempt.refuse("late");
-    else if (newest >= number) attempt.refuse("over");
     else if (this.#options.slotOf(workflowId) !== slot) attempt.refuse("over");
-    else if (executor?.isGuessing || operation?.isHeld?.() === true) attempt.refuse("unable");
-    else if (operation?.work.type !== "step" || operation.isSettled) attempt.refuse("unable");
-    else if (!mayStartAttempt(operation, number)) attempt.refuse("over");
+    else if (refusal !== null) attempt.refuse(refusal);
     else {
+      invariant(operation?.work.type === "step", "only a step passes the gate");
       this.#options.called(key);
       attempt.start(slot, operation, operation.work);
     }

@@ -48,6 +48,25 @@ tests:
               summary: "Runs need attention (failed): 3"
               description: The dashboard lists them under "Needs attention", with their errors.
 
+  - name: a stall that follows the leader, and one that a transfer has ended
+    interval: 15s
+    input_series:
+      - series: 'raftwork_stalled_seconds{job="shop",instance="a",reason="lease"}'
+        values: 15 0 0 0 15 0 0 0 15 0 0 0 15
+      - series: 'raftwork_stalled_seconds{job="shop",instance="b",reason="lease"}'
+        values: 0 0 15 0 0 0 15 0 0 0 15 0 0
+      - series: 'raftwork_stalled_seconds{job="shop",instance="a",reason="commit"}'
+        values: 15 30 0x10
+    alert_rule_test:
+      - { eval_time: 1m, alertname: RaftworkStalled, exp_alerts: [] }
+      - eval_time: 3m
+        alertname: RaftworkStalled
+        exp_alerts:
+          - exp_labels: { job: shop, reason: lease, severity: critical }
+            exp_annotations:
+              summary: Work is due and does not move (lease)
+              description: The leader's log has the line "work is stalled", with the cause and a run that waits.
+
   - name: blocked runs, across a change of leader
     interval: 1m
     input_series:

@@ -229,9 +229,9 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       "host: steps begin that are over",
       "a node does not look whether an attempt has failed",
       {
-        file: "src/workflow/worker/assigned-steps.ts",
-        original: `else if (newest >= number) attempt.refuse("over");`,
-        replacement: `else if (newest >= 2 * number) attempt.refuse("over");`,
+        file: "src/workflow/leader/step-gate.ts",
+        original: `if (newest >= attempt) return "over";`,
+        replacement: `if (newest >= 2 * attempt) return "over";`,
         scenario: "an attempt that has failed does not begin elsewhere",
       },
     ),

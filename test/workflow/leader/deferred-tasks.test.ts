@@ -4,9 +4,11 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
-import { type DeferredTask, DeferredTasks } from "../../../src/workflow/leader/deferred-tasks.ts";
 import { Proposals } from "../../../src/workflow/leader/proposals.ts";
 import { RunSlot } from "../../../src/workflow/leader/run-slot.ts";
+import { StepGate } from "../../../src/workflow/leader/step-gate.ts";
+import type { Task } from "../../../src/workflow/leader/task.ts";
+import type { Workers } from "../../../src/workflow/leader/workers.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
 import { Harness } from "../harness.ts";
 
@@ -14,7 +16,7 @@ import { Harness } from "../harness.ts";
 class Line {
   readonly scheduler = new VirtualScheduler();
   readonly log = new FakeLog(new FakeDisk(), this.scheduler);
-  readonly held: DeferredTasks;
+  readonly held: StepGate;
   /** Steps that have started, in order. */
   readonly begun: number[] = [];
   /** Steps whose run has been cancelled meanwhile. */
@@ -31,12 +33,15 @@ class Line {
         }
       },
     });
-    this.held = new DeferredTasks({
-      log: this.log,
-      proposals: this.#proposals,
-      scheduler: this.scheduler,
-      inTurn: (_slot, work) => this.#turns.push(work),
-    });
+    this.held = new StepGate(
+      {
+        log: this.log,
+        proposals: this.#proposals,
+        scheduler: this.scheduler,
+        inTurn: (_slot, work) => this.#turns.push(work),
+      },
+      {} as Workers,
+    );
   }
 
   get isOpen(): boolean {
@@ -45,17 +50,23 @@ class Line {
 
   /** Adds a step, which starts if it may. */
   come(step: number): void {
-    const slot = new RunSlot({ workflowId: `run-${step}`, runNumber: 1 } as ActiveRun);
-    const task: DeferredTask = {
+    const slot = new RunSlot({
+      workflowId: `run-${step}`,
+      runNumber: 1,
+      pauseSeq: null,
+    } as ActiveRun);
+    const task = {
       slot,
       isStartRecorded: false,
       markNotStarted: () => {},
       start: () => {
-        if (this.abandoned.has(step) || !this.held.mayStart(task)) return;
+        if (this.abandoned.has(step)) return;
+        if (!this.held.admit(task, this.held.stepWait(slot, false, undefined), null, undefined))
+          return;
         expect(this.isOpen).toBe(true);
         this.begun.push(step);
       },
-    };
+    } as Task;
     task.start();
   }
 

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { RunSlot } from "../../../src/workflow/leader/run-slot.ts";
 import type { Task } from "../../../src/workflow/leader/task.ts";
-import { StepPlacement, WaitingSteps } from "../../../src/workflow/leader/workers.ts";
+import { StepPlacement, WaitingSteps } from "../../../src/workflow/leader/waiting-steps.ts";
 
 class Waiting {
   readonly lines = new WaitingSteps();

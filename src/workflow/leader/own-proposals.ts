@@ -1,0 +1,144 @@
+/** Proposes the commands that runs issue themselves, within the limits of their histories. */
+import { HistoryLimitError } from "../../errors/index.ts";
+import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
+import { type Command, encodeCommand } from "../../model/commands/command.ts";
+import { failureOf } from "../../model/failure.ts";
+import type { Logger } from "../../util/logger.ts";
+import type { Dispatcher } from "./dispatcher.ts";
+import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
+import type { RunSlot } from "./run-slot.ts";
+import { refOf } from "./task.ts";
+
+interface OwnProposalsOptions {
+  readonly proposals: Proposals;
+  readonly historyLimits: HistoryLimits;
+  readonly logger: Logger;
+}
+
+/**
+ * Proposes the commands that runs issue themselves (operations, timers, ends) in the leader's term.
+ *
+ * Invariant: no such command takes a history over its limits. The run fails instead.
+ */
+export class OwnProposals {
+  readonly #proposals: Proposals;
+  readonly #historyCapacity: HistoryCapacity;
+  /** Called when a run is about to fail. */
+  readonly #failing: (slot: RunSlot) => void;
+  readonly #leader: Pick<Dispatcher, "term">;
+
+  constructor(
+    options: OwnProposalsOptions,
+    leader: Pick<Dispatcher, "term">,
+    failing: (slot: RunSlot) => void,
+  ) {
+    this.#leader = leader;
+    this.#proposals = options.proposals;
+    this.#historyCapacity = new HistoryCapacity(options);
+    this.#failing = failing;
+  }
+
+  /** Called when this node starts to lead. */
+  startTerm(): void {
+    this.#historyCapacity.startTerm();
+  }
+
+  /** Returns false if the command was not proposed; its owner is then never called. */
+  propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
+    const { term } = this.#leader;
+    if (term === null) return false;
+    const encoded = encodeCommand(command);
+    const full = this.#historyCapacity.fullFor(slot, command.type, encoded.length);
+    if (full !== null) {
+      this.#endFull(slot, full);
+      return false;
+    }
+    this.#proposals.propose({ command: encoded, term, source: "engine", owner });
+    return true;
+  }
+
+  /** Removes an operation's rows from the state. */
+  cancelTimer(slot: RunSlot, key: string): void {
+    this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NO_OWNER);
+  }
+
+  /** Fails a run whose own operations would make its history too large. Acts once per term. */
+  #endFull(slot: RunSlot, full: FullHistory): void {
+    const { term } = this.#leader;
+    if (slot.fullIn === term) return;
+    slot.fullIn = term;
+    this.#failing(slot);
+    const failure = failureOf(new HistoryLimitError(full));
+    const consumedThrough = slot.run.lastSeq;
+    this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
+  }
+}
+
+/** Commands of a run that grow its history, except those that end it. */
+const GROWS: ReadonlySet<Command["type"]> = new Set([
+  "Checkpoint",
+  "UpdateCompleted",
+  "AttributesSet",
+  "StepAttemptFailed",
+  "TimerFired",
+  "Send",
+] as const);
+
+/** The limits and the size of a full history: the fields of a HistoryLimitError. */
+type FullHistory = HistoryLimits & {
+  readonly workflowId: string;
+  readonly historyLength: number;
+  readonly historyBytes: number;
+};
+
+/** Checks whether a run's history has capacity for the run's own commands, and warns once per term about a large history. */
+class HistoryCapacity {
+  readonly #limits: HistoryLimits;
+  readonly #logger: Logger;
+  /** Runs for which a warning was logged in this term. */
+  #large = new WeakSet<RunSlot>();
+
+  constructor({ historyLimits, logger }: { historyLimits: HistoryLimits; logger: Logger }) {
+    this.#limits = historyLimits;
+    this.#logger = logger;
+  }
+
+  /** Starts a term: each large run gets a new warning. */
+  startTerm(): void {
+    this.#large = new WeakSet();
+  }
+
+  /** Returns null if a command of `bytes` fits into the run's history. */
+  fullFor(slot: RunSlot, type: Command["type"], bytes: number): FullHistory | null {
+    // A timer may fire while its run is out of memory and its backlog unknown. So the next is checked.
+    if (!GROWS.has(type) && type !== "TimerSet") return null;
+    const addedBytes = type === "TimerSet" ? null : bytes;
+    const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
+    const size = { historyLength, historyBytes };
+    const standing = historyLimitStatus(size, this.#limits, addedBytes);
+    if (standing === "fine") return null;
+    const found = { workflowId, ...this.#limits, ...size };
+    if (standing === "full" && !this.#fitsBesideBacklog(slot, addedBytes)) return found;
+    if (!this.#large.has(slot)) {
+      this.#large.add(slot);
+      this.#logger.warn({ ...found, runNumber }, "the run's history has reached half of its limit");
+    }
+    return null;
+  }
+
+  /**
+   * Messages that wait for an exclusive handler must not take the room that handling them needs.
+   * Events that the function has not consumed may be such messages, up to the size of the limit.
+   */
+  #fitsBesideBacklog({ run, executor }: RunSlot, addedBytes: number | null): boolean {
+    const { historyEventsMax, historyBytesMax } = this.#limits;
+    const backlog = executor?.signals.backlog(true);
+    const length = (executor?.consumedThrough ?? -1) + 1 - (backlog?.historyLength ?? 0);
+    const bytes = (executor?.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
+    const size = {
+      historyLength: Math.max(length, run.historyLength - historyEventsMax),
+      historyBytes: Math.max(bytes, run.historyBytes - historyBytesMax),
+    };
+    return historyLimitStatus(size, this.#limits, addedBytes) !== "full";
+  }
+}

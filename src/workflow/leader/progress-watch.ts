@@ -1,0 +1,196 @@
+/**
+ * Finds work that is due on the leader and does not move, whatever the cause.
+ *
+ * For each reason, the watch keeps one piece of work that waits for it. That is a stall if it still waits after `stallTimeout`, and no
+ * work of its kind has moved meanwhile. So a burst that is being worked off is none. Neither are running steps, nor waits that the user
+ * has asked for: capacity, a queue, a pause, a hold, a retry delay.
+ *
+ * It counts checks and not time, so a process that was stopped for a while reports nothing. An ordinary step only increments counters.
+ */
+import type { Stall } from "../../api/cluster.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
+import { heldAt } from "../../machine/queues.ts";
+import type { Dispatcher, DispatcherOptions } from "./dispatcher.ts";
+import type { RunSlot } from "./run-slot.ts";
+
+type Reason = Stall["reason"];
+
+/** The reasons, from causes to their effects. */
+const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
+  commit: "the log commits nothing",
+  lease: "the leader has no lease from a majority",
+  draining: "the leader has drained, and does not hand over",
+  delivery: "a worker does not acknowledge its steps",
+  replay: "runs do not get to their events",
+  dispatch: "steps that may start do not",
+  timer: "timers that are due do not fire",
+  label: "no node with the label of a step can run it",
+};
+const REASONS = Object.keys(DESCRIPTIONS) as Reason[];
+
+const CHECKS_PER_TIMEOUT = 5;
+/** Number of slots, and of runs, that one check examines. The next one continues there. */
+const EXAMINED_MAX = 5000;
+
+/** A piece of work that is due: a run or one of its operations. Without a run, it is the node's proposals. */
+interface Due {
+  readonly reason: Reason;
+  readonly run?: ActiveRun;
+  readonly key?: string;
+}
+
+interface Watched extends Due {
+  /** Progress of its kind when it was found. */
+  readonly moved: number;
+  /** Number of checks since then. */
+  checks: number;
+  /** True if it was not due at the last check. A step that its worker refuses is briefly in flight, again and again. */
+  wasMissing: boolean;
+}
+
+type WatchOptions = Pick<DispatcherOptions, "log" | "proposals" | "runs" | "logger"> & {
+  readonly settings: { readonly stallTimeoutMs?: number | undefined };
+};
+
+interface Slots {
+  values(): Iterable<RunSlot>;
+  get(run: ActiveRun): RunSlot | undefined;
+}
+
+/** The progress watch of one group. */
+export class ProgressWatch {
+  /** Interval at which `check` must be called, in ms. */
+  readonly everyMs: number;
+  /** Number of turns that have drained. */
+  turnCount = 0;
+  readonly #options: WatchOptions;
+  readonly #dispatcher: Dispatcher;
+  readonly #slots: Slots;
+  readonly #watched = new Map<Reason, Watched>();
+  readonly #nextSlots: () => RunSlot[];
+  readonly #nextRuns: () => ActiveRun[];
+  /** Sum of the commits and starts, and the number of checks since it has changed. */
+  #activity = { count: -1, checks: 0 };
+
+  constructor(options: WatchOptions, dispatcher: Dispatcher, slots: Slots) {
+    this.everyMs = Math.ceil((options.settings.stallTimeoutMs ?? 15_000) / CHECKS_PER_TIMEOUT);
+    this.#options = options;
+    this.#dispatcher = dispatcher;
+    this.#slots = slots;
+    this.#nextSlots = inPages(() => slots.values());
+    this.#nextRuns = inPages(() => options.runs.activeRuns());
+  }
+
+  /** All reasons, causes first. `forMs` is 0 for those without a stall. */
+  get reasons(): Stall[] {
+    return REASONS.map((reason) => {
+      const checks = this.#watched.get(reason)?.checks ?? 0;
+      const forMs = checks < CHECKS_PER_TIMEOUT ? 0 : checks * this.everyMs;
+      return { reason, description: DESCRIPTIONS[reason], forMs };
+    });
+  }
+
+  get stall(): Stall | null {
+    return this.reasons.find(({ forMs }) => forMs > 0) ?? null;
+  }
+
+  /** Logs the stalls that start or end. Returns true, once per timeout, if nothing at all commits or starts and another leader may help. */
+  check(): boolean {
+    if (this.#dispatcher.term === null) return false;
+    for (const watched of this.#watched.values()) this.#checkOne(watched);
+    for (const due of this.#due(this.#nextSlots(), this.#nextRuns())) {
+      if (this.#watched.has(due.reason)) continue;
+      const moved = this.#movedOf(due.reason);
+      this.#watched.set(due.reason, { ...due, moved, checks: 0, wasMissing: false });
+    }
+    const count = this.#options.proposals.committedCount + this.#dispatcher.startedCount;
+    const checks = count === this.#activity.count ? this.#activity.checks + 1 : 0;
+    const handsOver = checks >= CHECKS_PER_TIMEOUT && (this.stall?.reason ?? "label") !== "label";
+    this.#activity = { count, checks: handsOver ? 0 : checks };
+    return handsOver;
+  }
+
+  /** Called when the term ends. */
+  clear(): void {
+    this.#watched.clear();
+  }
+
+  #checkOne(watched: Watched): void {
+    const { reason, run, key } = watched;
+    const slot = run && this.#slots.get(run);
+    const isActive = run !== undefined && this.#options.runs.activeRun(run.workflowId) === run;
+    const due = [...this.#due(slot ? [slot] : [], isActive ? [run] : [])];
+    const isMissing = !due.some((one) => one.reason === reason && one.key === key);
+    const isStalled = watched.checks >= CHECKS_PER_TIMEOUT;
+    const isGone = isMissing && (watched.wasMissing || reason !== "label");
+    watched.wasMissing = isMissing;
+    if (isGone || this.#movedOf(reason) !== watched.moved) {
+      this.#watched.delete(reason);
+      if (isStalled) this.#options.logger.info({ reason }, "stalled work has moved or ended");
+    } else {
+      if (!isMissing) watched.checks += 1;
+      if (isStalled || watched.checks < CHECKS_PER_TIMEOUT) return;
+      const forMs = watched.checks * this.everyMs;
+      const fields = { reason, description: DESCRIPTIONS[reason], forMs };
+      this.#options.logger.error(
+        { ...fields, workflowId: run?.workflowId, key },
+        "work is stalled",
+      );
+    }
+  }
+
+  /** Returns a count that grows while work of this kind moves. Work without one does not wait behind other work. */
+  #movedOf(reason: Reason): number {
+    const { startedCount, removedTimerCount } = this.#dispatcher;
+    if (reason === "commit") return this.#options.proposals.committedCount;
+    if (reason === "timer") return removedTimerCount;
+    if (reason === "replay") return this.turnCount;
+    if (reason === "dispatch") return startedCount + this.turnCount;
+    return reason === "lease" ? startedCount : 0;
+  }
+
+  *#due(slots: readonly RunSlot[], runs: readonly ActiveRun[]): Iterable<Due> {
+    const { gate, hasRunningSteps } = this.#dispatcher;
+    if (this.#options.proposals.hasUncommitted) yield { reason: "commit" };
+    for (const slot of slots) {
+      const { run, executor, progress } = slot;
+      // The backlog may wait for the memory of runs whose steps are running, or for their drain.
+      const isBacklog = progress.state === "backlog" && slot.evictedSteps === null;
+      const isBehind = progress.state === "hydrating" || executor?.state === "ready";
+      if (isBehind || (isBacklog && !hasRunningSteps)) yield { reason: "replay", run };
+      for (const [key, wait] of gate.waitsOf(slot)) {
+        const isOwn = wait === "lease" || wait === "dispatch" || wait === "label";
+        if (isOwn || (!hasRunningSteps && (wait === "draining" || wait === "replay")))
+          yield { reason: wait, run, key };
+      }
+      for (const [key, { currentAttempt: attempt }] of slot.tasks)
+        if (attempt && "isDelivered" in attempt && !attempt.isDelivered)
+          yield { reason: "delivery", run, key };
+    }
+    const now = this.#options.log.machineTimeNow();
+    for (const run of gate.isClusterHeld ? [] : runs) {
+      for (const { key, deadline, attempt, place } of run.pendingOperations()) {
+        if (deadline === null || deadline > now || place !== undefined || heldAt(run) !== null)
+          continue;
+        // A retry that is due belongs to its run's slot.
+        if (attempt === 0 || this.#slots.get(run) === undefined)
+          yield { reason: "timer", run, key };
+      }
+    }
+  }
+}
+
+/** Returns a function that returns the next items of a collection, and starts again after the last. */
+function inPages<T>(items: () => Iterable<T>): () => T[] {
+  let iterator: Iterator<T> | null = null;
+  return () => {
+    const page: T[] = [];
+    iterator ??= items()[Symbol.iterator]();
+    while (iterator !== null && page.length < EXAMINED_MAX) {
+      const next = iterator.next();
+      if (next.done === true) iterator = null;
+      else page.push(next.value);
+    }
+    return page;
+  };
+}

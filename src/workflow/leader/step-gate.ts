@@ -1,0 +1,167 @@
+/**
+ * The gate decides whether a step may start, and otherwise names what it waits for. `describe()` and the progress watch report that reason.
+ *
+ * A step passes it in this order: its run lets it have a task (`runWait`); nothing stops that task on this node (`stepWait`); no other step
+ * is ahead of it, and it has a worker (`admit`). A remote worker asks `refusalOf` before it calls the function.
+ *
+ * Invariant: no step starts while results wait for capacity in the log, or after the leader lease has expired. During a drain, only an
+ * attempt whose start is recorded does.
+ */
+import type { StepWait } from "../../api/description.ts";
+import type { PendingOperation } from "../../machine/effects.ts";
+import type { NotStartedReason } from "../../model/commands/step-messages.ts";
+import type { RunExecutor } from "../execution/executor.ts";
+import type { Operation } from "../execution/operation.ts";
+import { WORK_KINDS } from "../execution/work-kinds.ts";
+import { evictedStepsOf } from "./backlog.ts";
+import { DeferredTasks } from "./deferred-tasks.ts";
+import type { DispatcherOptions } from "./dispatcher.ts";
+import type { RunSlot } from "./run-slot.ts";
+import { mayStartAttempt } from "./step-stop.ts";
+import { SuspectSteps } from "./suspect-steps.ts";
+import type { Task } from "./task.ts";
+import type { Workers } from "./workers.ts";
+
+/** Why a step waits. The last two show in the replicated state, so `describe()` has other fields for them. */
+export type GateWait = StepWait | "paused" | "retryDelay";
+
+type GateOptions = Pick<DispatcherOptions, "log" | "proposals" | "scheduler" | "inTurn">;
+
+/** The gate of one group on its leader. */
+export class StepGate {
+  isClusterHeld = false;
+  readonly #options: GateOptions;
+  readonly #workers: Workers;
+  readonly #deferred: DeferredTasks;
+  readonly #suspects: SuspectSteps;
+  /** Number of active drains. A node may leave or close while it transfers leadership, so there can be several. */
+  #drains = 0;
+
+  constructor(options: GateOptions, workers: Workers) {
+    this.#options = options;
+    this.#workers = workers;
+    this.#deferred = new DeferredTasks(options, () => this.#nodeWait(false));
+    this.#suspects = new SuspectSteps(options);
+    options.proposals.onCapacity = this.#deferred.wake;
+  }
+
+  get isDraining(): boolean {
+    return this.#drains > 0;
+  }
+
+  /** Returns why an operation gets no task yet, or null. */
+  runWait(executor: RunExecutor, operation: Operation): StepWait | null {
+    // Nothing may act on the answer to a marker before it is recorded, or before the updates that came ahead of the run's start.
+    if (executor.lead.waitsFor !== null) return executor.lead.waitsFor;
+    if (!WORK_KINDS[operation.work.type].hasEffect) return null;
+    if (this.isClusterHeld) return "clusterHeld";
+    // The cancellation would discard the effect.
+    if (executor.hasCancelAhead) return "cancellation";
+    return operation.isHeld?.() === true ? "graph" : null;
+  }
+
+  /** Returns why a task may not start an attempt, or null. `known` is the step's row in the state. */
+  stepWait(
+    slot: RunSlot,
+    isStartRecorded: boolean,
+    known: PendingOperation | undefined,
+  ): GateWait | null {
+    // The next leader would count an attempt whose start is recorded, so neither a pause nor a drain stops it.
+    if (slot.isPaused && !isStartRecorded) return "paused";
+    const retryAt = known?.deadline ?? null;
+    if (retryAt !== null && retryAt > this.#options.log.machineTimeNow()) return "retryDelay";
+    return this.#nodeWait(isStartRecorded);
+  }
+
+  /**
+   * Returns true if the task starts its attempt now. Otherwise queues it, and calls its `start` when it is next, or after `leftMs` without
+   * a worker. `wait` is the answer of `stepWait`.
+   */
+  admit(
+    task: Task,
+    wait: GateWait | null,
+    leftMs: number | null,
+    known: PendingOperation | undefined,
+  ): boolean {
+    if (!(this.#drains > 0 && wait === null) && !this.#deferred.mayStart(task, wait === null)) {
+      if (this.#drains > 0) task.markNotStarted();
+      return false;
+    }
+    if (task.placement && !this.#workers.acquire(task.placement, leftMs)) return false;
+    return known === undefined || this.#suspects.mayStart(task, known);
+  }
+
+  /** Frees what `admit` has given the task, or takes it out of the queues. */
+  leave(task: Task, isAbandoned = false): void {
+    if (task.isOnTrial === true) this.#suspects.leave(task);
+    this.#workers.leave(task.placement ?? null, isAbandoned);
+  }
+
+  /** Yields the steps of a run that have no attempt in flight, each with what it waits for. */
+  *waitsOf(slot: RunSlot): Iterable<[key: string, wait: GateWait]> {
+    const { executor, run, tasks, progress } = slot;
+    if (executor === null) {
+      for (const { key, placement } of evictedStepsOf(slot))
+        yield [key, placement.isWaiting ? this.#workers.waitOf(placement) : "replay"];
+      return;
+    }
+    for (const operation of executor.pending()) {
+      const { key, work, isCommitted } = operation;
+      const task = tasks.get(key);
+      if (work.type !== "step" || isCommitted || task?.hasEnded || task?.currentAttempt) continue;
+      if (task !== undefined)
+        yield [
+          key,
+          this.stepWait(slot, task.isStartRecorded, run.pending(key)) ?? this.#queueWait(task),
+        ];
+      else if (slot.isPaused || executor.isHeld) yield [key, "paused"];
+      else if (progress.state !== "live") yield [key, "replay"];
+      else yield [key, this.runWait(executor, operation) ?? "dispatch"];
+    }
+  }
+
+  /** Stops starting steps until `endDrain` has been called as many times. */
+  drain(): void {
+    this.#drains += 1;
+  }
+
+  /** Undoes one `drain`. After the last one steps start again, the deferred ones first. */
+  endDrain(): void {
+    this.#drains -= 1;
+    if (this.#drains === 0) this.#deferred.wake();
+  }
+
+  /** Called when the term ends: the waiting tasks never start. */
+  clear(): void {
+    this.#deferred.clear();
+    this.#suspects.clear();
+  }
+
+  #nodeWait(isStartRecorded: boolean): StepWait | null {
+    if (this.#drains > 0 && !isStartRecorded) return "draining";
+    if (this.#options.proposals.congested) return "log";
+    // Without its lease, this leader may have been deposed without knowing it.
+    return this.#options.log.hasLease() ? null : "lease";
+  }
+
+  #queueWait(task: Task): StepWait {
+    if (task.placement?.isWaiting === true) return this.#workers.waitOf(task.placement);
+    return this.#suspects.isWaiting(task) ? "isolation" : "dispatch";
+  }
+}
+
+/** Returns why a worker must not start this attempt of a step, or null. The run's function has consumed all its events. */
+export function refusalOf(
+  { executor, run }: RunSlot,
+  key: string,
+  attempt: number,
+): NotStartedReason | null {
+  const known = run.pending(key);
+  const newest = Math.max(known?.attempt ?? 0, (known?.progress?.startedAttempt ?? 0) - 1);
+  if (newest >= attempt) return "over";
+  if (executor?.state !== "idle" || executor.isGuessing) return "unable";
+  const operation = executor.operations.get(key);
+  if (operation?.work.type !== "step" || operation.isSettled) return "unable";
+  if (operation.isHeld?.() === true) return "unable";
+  return mayStartAttempt(operation, attempt) ? null : "over";
+}

@@ -1,0 +1,73 @@
+/** The records of a step's start: the commands that write them, and the one function that reads them. */
+import type { PendingOperation } from "../../machine/effects.ts";
+import type { Command } from "../../model/commands/command.ts";
+import type { ProposalOutcome } from "./proposals.ts";
+import type { RunSlot } from "./run-slot.ts";
+import { refOf, type Task, type TaskOwner } from "./task.ts";
+
+/**
+ * Whether a step has an attempt that has started and has no result. `known` is its row in the state. Pass its `task` if that has started,
+ * because the task also knows what the rows do not show.
+ */
+export function hasStarted(
+  { slot, operation }: Pick<Task, "slot" | "operation">,
+  known: PendingOperation | undefined,
+  task?: Pick<Task, "currentAttempt" | "hasLostAttempt">,
+): "no" | "maybe" | "yes" {
+  if (task !== undefined) {
+    const attempt = task.currentAttempt ?? null;
+    if (attempt !== null && "progress" in attempt) return "yes";
+    return attempt?.isMaybeThere === true || task.hasLostAttempt === true ? "maybe" : "no";
+  }
+  const { work } = operation;
+  const progress = known?.progress;
+  // Only a running attempt has its worker recorded. A heartbeat may be that of a failed one.
+  if (progress?.replicaId || (known?.attempt === 0 && progress?.hasHeartbeat)) return "yes";
+  // The start is recorded before the function is called.
+  if (progress?.startedAttempt) return "maybe";
+  if (work.type === "step" && work.settings.isAtMostOnce) return work.mayHaveRun ? "maybe" : "no";
+  // Any other first attempt needs no record. Then the row is a retry delay, or a not-started note.
+  return known === undefined && slot.progress.mayHaveDispatched(operation) ? "maybe" : "no";
+}
+
+/** Details of the heartbeat that marks a step as not started. */
+const NO_DETAILS = new Uint8Array(0);
+
+/**
+ * Returns the not-started note: an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause. It shows
+ * the next leader that no attempt was made.
+ */
+export function notStartedNote(slot: RunSlot, key: string): Command {
+  return { type: "StepHeartbeat", key, attempt: 1, details: NO_DETAILS, ...refOf(slot) };
+}
+
+/** Returns the command that removes a not-started note, or the recorded start of a first attempt. */
+export function startWithdrawal({ slot, operation }: Task): Command {
+  return { type: "TimerCancelled", ...refOf(slot), key: operation.key };
+}
+
+/** The result of recording a start. `paused`: the run was paused first. */
+export type StartResult = "recorded" | "paused" | "termEnded";
+
+/** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
+export function recordAttemptStart(
+  task: Task,
+  owner: TaskOwner,
+  {
+    settled,
+    ...attempt
+  }: { attempt: number; interrupted: boolean; settled: (result: StartResult) => void },
+): void {
+  const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
+  owner.propose({ type: "StepAttemptStarted", ...command }, task, {
+    proposalSettled: (outcome) => {
+      settled(startResultOf(outcome));
+    },
+  });
+}
+
+function startResultOf(outcome: ProposalOutcome): StartResult {
+  if (outcome.type !== "committed") return "termEnded";
+  const { result } = outcome;
+  return result.type === "ignored" && result.reason === "paused" ? "paused" : "recorded";
+}

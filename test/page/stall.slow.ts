@@ -1,0 +1,36 @@
+// Goal: an operator sees stalled work in the dashboard's header and in the metrics. Method: a real node and a real browser.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
+import { serve } from "raftwork/server";
+import { expect, onTestFinished, test } from "vitest";
+import { got } from "../server/support/served.ts";
+import { openBrowser, openPage } from "./browser.ts";
+
+const render = defineWorkflow({ name: "render", version: 1 }, async (ctx) =>
+  ctx.step("render", () => "done", { runOn: { label: "gpu" } }),
+);
+
+test("a stall shows in the header and the metrics until it ends", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "raftwork-stall-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const options = { dataDir, workflows: [render], stallTimeout: "1s", logLevel: "silent" } as const;
+  await using runtime = await WorkflowRuntime.open(options);
+  await using server = await serve(runtime, { port: 0 });
+  const { url } = server;
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const { page } = await openPage(browser, url);
+  const run = await runtime.startWorkflow(render, undefined, { workflowId: "w" });
+  const warning = page.getByRole("banner").getByRole("link", { name: /^Stalled: no node with/ });
+  await warning.waitFor();
+  const metrics = (await got(`${url}metrics`)).text;
+  expect(metrics).toMatch(/\nraftwork_stalled_seconds\{reason="label"\} [1-9]/);
+  expect(metrics).toContain('\nraftwork_stalled_seconds{reason="lease"} 0\n');
+  expect((await got(`${url}api/v1/runs/w`)).body).toMatchObject({
+    pendingOperations: [{ waitingFor: "label" }],
+  });
+  await run.terminate();
+  await warning.waitFor({ state: "detached" });
+});
