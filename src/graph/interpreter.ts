@@ -418,7 +418,8 @@ export class Interpreter {
             node === undefined || verdictOf(node, this.#state.value, config) === "waits";
           return isHeld ? null : GATE_OPTIONS;
         },
-        { isGate: true },
+        // The step has the name of the node, but the node's mock must not replace it.
+        { isGate: true, fn: this.#support.wrap(check) },
       );
       return verdict;
     };
@@ -559,8 +560,8 @@ export class Interpreter {
       }
     });
     const state = copyValue(before.state, "the state");
-    const execute = (): unknown => node?.execute?.(ctx, state, copyValue(config, "config"));
-    const outcome = await this.#support.wrap(execute)(step);
+    const args = [ctx, state, copyValue(config, "config")];
+    const outcome = await this.#support.nodeCall(nodeName, node?.execute ?? (() => {}), args)(step);
     if (outcome instanceof Error) {
       const warning = "the node counts as successful; throw the error to fail it";
       step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");

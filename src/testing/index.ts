@@ -12,6 +12,6 @@ export {
 export { type RestartOptions, TestCluster, type TestClusterOptions } from "./test-cluster.ts";
 /** A whole node on virtual time. */
 export { TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
-export type { MockOptions } from "./test-steps.ts";
+export type { MockFn, MockOptions } from "./test-steps.ts";
 /** Conformance tests for a custom transport. */
 export { type WireCase, wireCases } from "./wire-cases.ts";

@@ -3,7 +3,6 @@
  *
  * Invariant: with the same seed and the same calls, everything happens in the same order and with the same ids.
  */
-import type { StepFn } from "../api/context.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { EventSource, RuntimeEvents } from "../api/events.ts";
 import type { GraphRegistry } from "../api/graph.ts";
@@ -15,7 +14,7 @@ import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { pumpedEvents } from "./test-pump.ts";
 import { graphOf, TEST_OPTIONS, type TestRuntimeOptions } from "./test-runtime.ts";
-import type { MockOptions } from "./test-steps.ts";
+import type { MockFn, MockOptions } from "./test-steps.ts";
 
 /** Options of a test cluster. Those of a test runtime apply to every node. */
 export interface TestClusterOptions extends TestRuntimeOptions {
@@ -111,7 +110,7 @@ export class TestCluster extends RunClient implements AsyncDisposable {
   }
 
   /** Replaces the function of all steps with this name on all nodes, from their next attempt on. Returns a function that removes the mock. */
-  mockStep(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
+  mockStep(name: string, fn: MockFn, options?: MockOptions): () => void {
     return this.#cluster.steps.mock(name, fn, options);
   }
 

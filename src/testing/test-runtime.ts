@@ -5,7 +5,6 @@
  * Invariant: with the same seed and the same calls, everything happens in the same order and with the same ids.
  */
 
-import type { StepFn } from "../api/context.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { EventSource, RuntimeEvents } from "../api/events.ts";
 import type { GraphRegistry } from "../api/graph.ts";
@@ -31,7 +30,7 @@ import { Registry } from "../workflow/execution/registry.ts";
 import type { WaitingRun } from "../workflow/group.ts";
 import { TestClock } from "./test-clock.ts";
 import { pumpedEvents, pumpedService, TestPump } from "./test-pump.ts";
-import { type MockOptions, TestSteps } from "./test-steps.ts";
+import { type MockFn, type MockOptions, TestSteps } from "./test-steps.ts";
 
 /** Options of a test runtime. Options that a runtime also has mean the same here. */
 export interface TestRuntimeOptions
@@ -251,7 +250,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * restore();
    * ```
    */
-  mockStep(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
+  mockStep(name: string, fn: MockFn, options?: MockOptions): () => void {
     return this.#parts.steps.mock(name, fn, options);
   }
 

@@ -1,5 +1,5 @@
 /** Counts the calls of step functions in a test runtime, calls mocks in their place, and detects whether running steps have pending I/O. */
-import type { StepFn } from "../api/context.ts";
+import type { StepContext, StepFn } from "../api/context.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
@@ -14,6 +14,9 @@ export interface MockOptions {
   /** Replaces only the step, or only its compensation, which has the same name. @defaultValue both */
   only?: "step" | "compensation" | undefined;
 }
+
+/** A mock. That of a graph node gets the arguments of `execute`, and returns what the node would. */
+export type MockFn = (ctx: StepContext, state: never, config: never) => unknown;
 
 interface Mock extends MockOptions {
   readonly name: string;
@@ -53,7 +56,7 @@ export class TestSteps implements StepsInFlight {
   }
 
   /** Replaces the function of all steps with this name. Returns a function that removes the mock. */
-  mock(name: string, fn: StepFn<unknown>, options?: MockOptions): () => void {
+  mock(name: string, fn: MockFn, options?: MockOptions): () => void {
     assertWellFormed(name, "mockStep: name");
     if (typeof fn !== "function") {
       const found = describeValue(fn);
@@ -64,7 +67,7 @@ export class TestSteps implements StepsInFlight {
       const [expected, found] = ['"step" or "compensation"', describeValue(only)];
       throw new InvalidArgumentError({ field: "mockStep: options.only", expected, found });
     }
-    const mock = { name, fn, only };
+    const mock = { name, fn: fn as StepFn<unknown>, only };
     const tables = only === undefined ? Object.values(this.#mocks) : [this.#mocks[only]];
     for (const table of tables) table.set(name, mock);
     this.#unused.set(`${only} ${name}`, mock);
@@ -93,9 +96,9 @@ export class TestSteps implements StepsInFlight {
   /** Returns the interceptor of one process. It counts each call, and calls the mock if there is one. */
   interceptor(owner: object): StepInterceptor {
     return (name, fn, wrap, undoes) => {
-      const call = wrap((step) => {
+      const call = wrap((...args) => {
         this.#executions.set(name, this.executions(name) + 1);
-        return (this.#takeMock(name, undoes) ?? fn)(step);
+        return (this.#takeMock(name, undoes) ?? fn)(...args);
       });
       return (step) => {
         if (this.count === 0) this.#resources.setBaseline();

@@ -136,11 +136,11 @@ export function intercepted(
   { settings, run }: RunExecutor,
 ): OperationOptions {
   const { work, name } = options;
-  if (work.type !== "step") return options;
+  // A graph applies them to the function of its node, whose result is not yet that of the step.
+  if (work.type !== "step" || work.isGraphNode === true) return options;
   const { interceptStep, wrapStep = UNWRAPPED } = settings;
   // The steps of a schedule are not the application's code.
-  const isExempt = work.isGraphNode === true || run.workflowName === SCHEDULE_WORKFLOW;
-  const wrap = isExempt ? UNWRAPPED : wrapStep;
+  const wrap = run.workflowName === SCHEDULE_WORKFLOW ? UNWRAPPED : wrapStep;
   return {
     ...options,
     work: { ...work, fn: interceptStep?.(name, work.fn, wrap, work.undoes) ?? wrap(work.fn) },

@@ -54,7 +54,7 @@ export interface StepWork {
   readonly mayHaveRun?: boolean | undefined;
   /** Set for the steps of a saga. `undoable`: it has a compensation, which needs its result. */
   readonly inSaga?: "undoable" | "plain" | undefined;
-  /** Its function applies the interceptors itself, so that they see what the node returns. */
+  /** Its function applies the interceptors and mocks itself, so that they deal with what the node returns. */
   readonly isGraphNode?: true | undefined;
   /** See `CallFacts`. */
   readonly undoes?: string | undefined;

@@ -114,7 +114,8 @@ export class GraphSupport {
   ): Promise<T> {
     const { steps, settings } = this.#executor;
     let plain = steps.work("ctx.step", fn, options);
-    if (settings.wrapStep !== undefined) plain = { ...plain, isGraphNode: true };
+    if ((settings.wrapStep ?? settings.interceptStep) !== undefined)
+      plain = { ...plain, isGraphNode: true };
     const work =
       isUndoable && this.#cleanUp !== null ? { ...plain, inSaga: "undoable" as const } : plain;
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
@@ -142,9 +143,19 @@ export class GraphSupport {
     return this.#executor.operations.lastKey ?? "";
   }
 
-  /** Applies the application's interceptors to the function of a node. */
+  /** Applies the application's interceptors to a function. */
   wrap(fn: StepFn<unknown>): StepFn<unknown> {
     return this.#executor.settings.wrapStep?.(fn) ?? fn;
+  }
+
+  /** Returns a function that calls a node, or its mock in a test, with `args` and inside the interceptors. */
+  nodeCall(name: string, execute: (...args: never) => unknown, args: unknown[]): StepFn<unknown> {
+    const wrap = (fn: typeof execute | StepFn<unknown>): StepFn<unknown> =>
+      this.wrap(() => Reflect.apply(fn, undefined, args));
+    return (
+      this.#executor.settings.interceptStep?.(name, execute as StepFn<unknown>, wrap) ??
+      wrap(execute)
+    );
   }
 
   /** Shows the metadata of the graph's input over that of the run. */
@@ -228,7 +239,10 @@ export class GraphSupport {
    * Keeps this node from starting the step that was created last, until `optionsOf` returns its options. The step has no task meanwhile,
    * so it takes no capacity. Only the leader and a worker that is offered the step call `optionsOf`.
    */
-  hold(optionsOf: () => StepOptions | null, role?: { readonly isGate: true }): void {
+  hold(
+    optionsOf: () => StepOptions | null,
+    role?: { readonly isGate: true; readonly fn: StepFn<unknown> },
+  ): void {
     const { operations, steps } = this.#executor;
     const operation = operations.get(operations.lastKey ?? "");
     if (operation?.work.type !== "step") return;
