@@ -9,38 +9,23 @@ import type { PublishedWorkflow } from "../model/commands/published.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Transport } from "../transport/transport.ts";
-import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { ClusterGroup } from "./cluster-group.ts";
 import { DefinitionWatch } from "./definition-watch.ts";
 import { IntervalTimer } from "./interval-timer.ts";
-import { Membership } from "./membership.ts";
-import type { KnownNode } from "./messages.ts";
+import { Membership, type MembershipOptions } from "./membership.ts";
 import { isConfigured } from "./peers.ts";
 import { Publisher } from "./publishing.ts";
 import { raftLeadership } from "./transfer.ts";
 
-interface ClusterJobsOptions {
-  readonly self: KnownNode;
-  readonly incarnation: number;
-  readonly replicaId: number;
-  /** Highest command level that this node knows. */
-  readonly commandLevel: number;
-  readonly labels?: readonly string[] | undefined;
-  readonly votersMax?: number | undefined;
-  readonly replaceVoterAfterMs?: number | undefined;
+interface ClusterJobsOptions extends MembershipOptions {
   /** Returns the workflows registered on this node. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: ClusterGroup;
-  readonly replica: Pick<Replica, "status" | "steer">;
   readonly transport: Transport;
-  readonly onlyListed: ReadonlySet<string> | null;
-  readonly advertisedAddressOf: (nodeId: string) => string | undefined;
   readonly leaderNodeId: () => string | null;
   /** Whether there is a connection to a node. */
   readonly isConnected: (nodeId: string) => boolean;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
 }
 
 /** Interval between checks, in ms. Configuration changes raise no event, so they are polled. */

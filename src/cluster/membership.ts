@@ -6,6 +6,7 @@
  * Only the time for which a voter has been unreachable starts again.
  */
 import type { MemberResult } from "../machine/effects.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import type { MemberChange, MemberJoin, MemberLeave } from "../model/commands/command.ts";
 import { type Members, votersMaxOf } from "../model/commands/members.ts";
 import type { ConfChangeSingle } from "../raft/conf-change.ts";
@@ -37,6 +38,10 @@ export interface MembershipOptions {
   readonly votersMax?: number | undefined;
   /** Time after which a learner replaces an unreachable voter, in ms. @defaultValue 5 minutes */
   readonly replaceVoterAfterMs?: number | undefined;
+  /** Number of nodes that bootstrap the cluster by discovery. @defaultValue 0 */
+  readonly bootstrapExpect?: number | undefined;
+  /** Returns the ids of the other nodes that bootstrap the cluster, as far as they are known. @defaultValue none */
+  readonly founders?: (() => readonly string[]) | undefined;
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
   /** Nodes that may stay; all others are removed. Null if any node may stay. */
@@ -97,17 +102,19 @@ export class Membership {
   }
 
   #check(): void {
-    const { group, logger } = this.#options;
+    const { group } = this.#options;
     if (!group.leads && this.#commits.length > 0) {
       this.#commits = [];
       this.#unreachableSince.clear();
     }
     if (!group.leads || this.#isBusy) return;
     const command = this.#nextCorrection(group.members());
-    if (command === null) {
-      this.#reconcileConfiguration();
-      return;
-    }
+    if (command === null) this.#reconcileConfiguration();
+    else this.#propose(command);
+  }
+
+  #propose(command: MemberChange): void {
+    const { group, logger } = this.#options;
     this.#isBusy = true;
     group.proposeMember(command).then(
       () => {
@@ -131,7 +138,12 @@ export class Membership {
     // Only the very first member adds itself. A later leader that is not a member has been removed.
     if (lastReplicaId === 0) {
       const { nodeId, address } = self;
-      return { type, nodeId, incarnation, address, replicaId, commandLevel, labels, votersMax };
+      const all = [nodeId, ...(this.#options.founders?.() ?? [])];
+      // After a restart, the nodes that were discovered must be found again.
+      if (all.length < (this.#options.bootstrapExpect ?? 0)) return null;
+      const founders = commandLevel < LEVELS.founders ? undefined : all;
+      const options = { commandLevel, labels, votersMax, founders };
+      return { type, nodeId, incarnation, address, replicaId, ...options };
     }
     for (const member of members) {
       const advertised =
@@ -156,7 +168,7 @@ export class Membership {
     const goal = { desired, votersMax, overdue, recentCommit: this.#commits[0] ?? status.commit };
     const next = nextChanges(status, goal);
     const changes = next.length > 0 ? next : nextDemotion(status, goal);
-    if (changes.length === 0) return;
+    if (changes.length === 0) return this.#updateAwaited(status, votersMax);
     const isItself = changes.some(({ type, peerId }) => type === "remove" && peerId === status.id);
     const successor = isItself ? successorOf(status, ({ id }) => desired.has(id)) : null;
     if (isItself && successor === null) return;
@@ -166,6 +178,19 @@ export class Membership {
       if (successor !== null) node.transferLeader(successor);
       else node.proposeConfChange({ transition: "auto", changes, context: NO_BYTES });
     });
+  }
+
+  /** Stops waiting for the founding nodes that vote, and for all of them once there are enough voters. */
+  #updateAwaited(status: Status, votersMax: number): void {
+    const { group, bootstrapExpect } = this.#options;
+    const { members, awaited } = group.members();
+    if (awaited === undefined || isChanging(status)) return;
+    const voters = members.filter(({ replicaId }) => status.confState.voters.includes(replicaId));
+    const isEnough = voters.length >= Math.min(votersMax, bootstrapExpect || Infinity);
+    const missing = awaited.filter((id) => !isEnough && voters.every((one) => one.nodeId !== id));
+    const own = voters.find(({ replicaId }) => replicaId === status.id);
+    if (own === undefined || missing.length === awaited.length) return;
+    this.#propose({ ...own, type: "MemberJoin", replicaId: 0, founders: [own.nodeId, ...missing] });
   }
 
   /** Records which of these replicas are unreachable, and returns those that have been for too long. */

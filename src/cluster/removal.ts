@@ -52,9 +52,9 @@ export async function handleLeave(
   { group, hasQuorum }: { readonly group: MemberGroup; readonly hasQuorum: () => Promise<boolean> },
 ): Promise<LeaveAnswer> {
   if (!group.leads || !(await hasQuorum()) || !group.leads) return "again";
-  const member = group.members().members.find((one) => one.nodeId === nodeId);
-  if (member === undefined) return "notFound";
-  const { replicaId } = member;
+  const { members, awaited = [] } = group.members();
+  const { replicaId = 0 } = members.find((one) => one.nodeId === nodeId) ?? {};
+  if (replicaId === 0 && !awaited.includes(nodeId)) return "notFound";
   const result = await group.proposeMember({ type: "MemberLeave", nodeId, replicaId });
   // The term may have ended meanwhile, and the next leader may still commit the entry.
   if (result === null) return "unknown";

@@ -139,7 +139,7 @@ export class NoQuorumError extends RaftworkError {
   }) {
     const question = database
       ? `is the database ${database} reachable and writable?`
-      : "are a majority of its nodes running and connected?";
+      : "are a majority of its nodes running and connected? If a majority has lost its data, restore a local backup of a remaining node";
     super(`Group ${group} ${found}; ${advice ?? question}`);
   }
 }

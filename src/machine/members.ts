@@ -21,7 +21,7 @@ import {
   REMOVED_MAX,
 } from "../model/commands/members.ts";
 import { PUBLISHED_CODEC, type Published } from "../model/commands/published.ts";
-import { MEMBERS_KEY, publishedKey } from "../model/state/state-keys.ts";
+import { MACHINE_KEY, MEMBERS_KEY, publishedKey } from "../model/state/state-keys.ts";
 import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { unreachable } from "../util/assert.ts";
 import type { BatchChanges } from "./batch-changes.ts";
@@ -59,6 +59,15 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   const { nodeId, incarnation, address, commandLevel, labels, votersMax } = command;
   const options = { ...(labels && { labels }), ...(votersMax && { votersMax }) };
   const fields = { nodeId, incarnation, address, commandLevel, ...options };
+  const { founders } = command;
+  if (founders !== undefined) {
+    const isFirstBatch = changes.get(MACHINE_KEY) === undefined;
+    const awaited = isFirstBatch ? founders : readMembers(changes).awaited;
+    putAwaited(
+      awaited?.filter((id) => id !== nodeId && founders.includes(id)),
+      changes,
+    );
+  }
   const known = readMembers(changes);
   const before = known.members.find((member) => member.nodeId === nodeId);
   if (before !== undefined && incarnation < before.incarnation) {
@@ -84,6 +93,7 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   if (before !== undefined) changes.removeReadable(publishedKey(nodeId));
   put(
     {
+      ...known,
       members: [...others, { ...fields, replicaId }],
       lastReplicaId: Math.max(known.lastReplicaId, replicaId),
       removed: before === undefined ? known.removed : remembered(known.removed, before),
@@ -95,11 +105,18 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
 
 function leave(command: MemberLeave, changes: BatchChanges): MemberResult {
   const { nodeId, replicaId } = command;
+  const { awaited } = readMembers(changes);
+  const isAwaited = awaited?.includes(nodeId) === true;
+  if (isAwaited)
+    putAwaited(
+      awaited.filter((id) => id !== nodeId),
+      changes,
+    );
   const known = readMembers(changes);
   const left = known.members.find(
     (member) => member.nodeId === nodeId && member.replicaId === replicaId,
   );
-  if (left === undefined) return result("unknown", replicaId);
+  if (left === undefined) return result(isAwaited ? "left" : "unknown", replicaId);
   if (known.members.length === 1) return result("last", replicaId);
   const members = known.members.filter((member) => member !== left);
   changes.removeReadable(publishedKey(nodeId));
@@ -137,6 +154,12 @@ function replicaIdFor({ replicaId }: MemberJoin, known: Members): number {
 function remembered(removed: readonly Member[], member: Member): readonly Member[] {
   const { labels: _labels, ...rest } = member;
   return [...removed, rest].slice(-REMOVED_MAX);
+}
+
+function putAwaited(awaited: readonly string[] | undefined, changes: BatchChanges): void {
+  const { awaited: before, ...known } = readMembers(changes);
+  if (awaited !== undefined && awaited.length > 0) put({ ...known, awaited }, changes);
+  else if (before !== undefined) put(known, changes);
 }
 
 function put(members: Members, changes: BatchChanges): void {

@@ -196,7 +196,9 @@ export class SimulatedCluster {
     return nodeIds.every((nodeId) => {
       const { group } = nodes.core(nodeId);
       const isCurrent = group.appliedIndex === appliedIndex && group.leaderReplicaId !== 0;
-      return isCurrent && nodes.voters(nodeId).length === nodeIds.length;
+      return (
+        isCurrent && nodes.voters(nodeId).length === nodeIds.length && !group.members().awaited
+      );
     });
   }
 

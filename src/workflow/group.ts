@@ -473,6 +473,7 @@ export class WorkflowGroup {
       logger: options.logger,
       guard: options.guard ?? noGuard,
       link: options.link ?? null,
+      isCluster: Boolean(options.stepLink),
       dataDir: options.dataDir,
       commitIndex: options.commitIndex,
     });

@@ -83,7 +83,9 @@ export class NodeCluster extends MemoryNodes {
     const { length } = options.nodes;
     const voters = Math.min(length, options.votersMax ?? length);
     await cluster.until(() =>
-      options.nodes.every((nodeId) => cluster.voters(nodeId).length === voters),
+      options.nodes.every(
+        (id) => cluster.voters(id).length === voters && !cluster.core(id).group.members().awaited,
+      ),
     );
     return cluster;
   }

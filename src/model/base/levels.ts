@@ -47,6 +47,8 @@ export const LEVELS = {
 
   /** Replay rules 3. */
   rules3: 5,
+  /** `MemberJoin.founders`, for which the calls of a new cluster wait. */
+  founders: 5,
   /** `RunFork.relatives`. Older members would start a fork whose plan is stale. */
   forkRelatives: 5,
   /** `RunDelete.unmarks` and `isDecided`, with which a delete of several runs takes all of them or none. */

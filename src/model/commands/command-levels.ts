@@ -104,12 +104,13 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [5, LEVELS.raisedRetention],
     ]),
   ],
-  // MemberJoin: labels, voters_max.
+  // MemberJoin: labels, voters_max, founders.
   [
     24,
     new Map([
       [6, 3],
       [7, 3],
+      [8, LEVELS.founders],
     ]),
   ],
   // Send: keeps_child, known_at, facts.

@@ -2,7 +2,7 @@
 
 import { raftwork } from "../../gen/raftwork.js";
 import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "../base/limits.ts";
-import { optional } from "../wire/message-codec.ts";
+import { list, optional } from "../wire/message-codec.ts";
 import { flag, id, malformed, name, text, uint32, uint64 } from "../wire/wire.ts";
 import { commandForm, type FormsOf, tableForm } from "./command-form.ts";
 import { commandLevelFromWire } from "./command-levels.ts";
@@ -109,6 +109,8 @@ export interface MemberJoin {
   readonly labels?: readonly string[] | undefined;
   /** Replaces the member's limit on voters. @defaultValue none */
   readonly votersMax?: number | undefined;
+  /** This node and the founding nodes that do not vote yet. Sets `Members.awaited` in a group's first batch, and later only shortens it. */
+  readonly founders?: readonly string[] | undefined;
 }
 
 /** Removes a member. */
@@ -257,6 +259,7 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | RunUnhandled
     commandLevel: commandLevelFromWire,
     labels: LABELS,
     votersMax: optional(uint32),
+    founders: optional(list(name)),
   }),
   MemberLeave: tableForm(25, "MemberLeave", { nodeId: name, replicaId: uint64 }),
   MemberPublish: tableForm(26, "MemberPublish", {

@@ -38,6 +38,8 @@ export interface Members {
   readonly lastReplicaId: number;
   /** The newest of those that left or were replaced, at most {@link REMOVED_MAX}. */
   readonly removed: readonly Member[];
+  /** Ids of the founding nodes that do not vote yet; missing if there are none. Calls wait for them. */
+  readonly awaited?: readonly string[] | undefined;
 }
 
 /** Number of removed members that are remembered, so that they can be notified of their removal. */
@@ -67,7 +69,12 @@ const MEMBER: MessageCodec<Member> = messageCodec("MemberRecord", raftwork.Membe
 export const MEMBERS_CODEC: MessageCodec<Members> = messageCodec(
   "MembersRecord",
   raftwork.MembersRecord,
-  { members: list(MEMBER), lastReplicaId: uint64, removed: list(MEMBER) },
+  {
+    members: list(MEMBER),
+    lastReplicaId: uint64,
+    removed: list(MEMBER),
+    awaited: optional(list(name)),
+  },
 );
 
 /** Returns the highest command level that all these members support. */

@@ -107,6 +107,9 @@ const NOTHING: {
 /** The state of one group. */
 export class ApplyLoop implements LogSink {
   readonly overlay: Overlay;
+  /** False until this process has learned of a leader. The other nodes may still be starting, so calls do not fail early meanwhile. */
+  hasSeenLeader = false;
+  #isFounded = false;
   readonly #log: ReplicatedLog;
   readonly #proposals: Proposals;
   readonly #listener: StateListener;
@@ -195,6 +198,12 @@ export class ApplyLoop implements LogSink {
   /** The replica that leads, as far as this node knows; 0 when it knows none. */
   get leaderReplicaId(): number {
     return this.#leaderReplicaId;
+  }
+
+  /** Whether the cluster is new, and its founding nodes are not known to vote. A write could then be lost with one node. */
+  get isFounding(): boolean {
+    this.#isFounded ||= this.#machine.machineTime > 0 && !this.#machine.members().awaited;
+    return !this.#isFounded;
   }
 
   /** Calls back when a leader becomes known, this node or another. Returns a function that unsubscribes. */
@@ -357,6 +366,7 @@ export class ApplyLoop implements LogSink {
   }
 
   #wakeCallers(): void {
+    this.hasSeenLeader = true;
     // A call that finds no leader waits again.
     const callbacks = [...this.#leaderWaiters];
     for (const callback of callbacks) callback();

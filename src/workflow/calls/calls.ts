@@ -543,9 +543,10 @@ export class GroupCalls implements WorkflowService {
 
   /** Runs `work` within a call's bounds. A timeout blames the quorum, unless `late` returns another error. */
   #bounded<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error | null): Promise<T> {
-    const { group, database } = this.#options.log;
+    const { applyLoop, log } = this.#options;
+    const { group, database } = log;
     return this.#call<T>(bounds, (call) => {
-      work().then(
+      this.#untilFirstLeader(call, work).then(
         (answer) => {
           call.resolve(answer);
         },
@@ -555,8 +556,18 @@ export class GroupCalls implements WorkflowService {
       );
       // A majority may have answered while this node was still reading or applying.
       const found = "did not respond on this node within callTimeout";
-      const timedOut = (): Error => late?.() ?? new NoQuorumError({ group, found, database });
+      const timedOut = (): Error =>
+        late?.() ?? new NoQuorumError(applyLoop.hasSeenLeader ? { group, found, database } : log);
       return { timedOut, ended: () => {} };
+    });
+  }
+
+  /** Repeats a read that finds no quorum, as long as this node has not seen its first leader. */
+  #untilFirstLeader<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
+    if (this.#options.applyLoop.hasSeenLeader) return read();
+    return read().catch((error: unknown) => {
+      if (call.isOver || !(error instanceof NoQuorumError)) throw error;
+      return this.#untilFirstLeader(call, read);
     });
   }
 
@@ -589,7 +600,7 @@ export class GroupCalls implements WorkflowService {
 
   #whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
     const { applyLoop } = this.#options;
-    const done = applyLoop.caughtUp().then(() => {
+    const done = this.#untilFirstLeader(call, () => applyLoop.caughtUp()).then(() => {
       if (!call.isOver) then();
     });
     // Errors, such as an unreadable row, go to the caller.

@@ -51,6 +51,8 @@ export interface CallDependencies {
   readonly payloadBytesMax: number;
   /** Link to leaders on other nodes; null when there are no other nodes. */
   readonly link: LeaderLink | null;
+  /** True if the state lists members. Calls then wait while the cluster is being founded. */
+  readonly isCluster?: boolean | undefined;
 }
 
 export interface ProposedCallOptions<T> {
@@ -111,6 +113,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const command = this.#command;
     if (call.isOver) return;
     const { term, leaderReplicaId } = dependencies.applyLoop;
+    const hasLeader = term !== null || leaderReplicaId !== 0;
+    if (hasLeader && dependencies.isCluster === true && dependencies.applyLoop.isFounding)
+      return this.#retry();
     const accept = term === null ? undefined : this.#options.acceptOf?.();
     if (accept !== undefined) {
       this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
@@ -153,6 +158,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
     const { applyLoop, log } = dependencies;
+    const { awaited } = applyLoop.machine.members();
+    if (awaited !== undefined) {
+      const found = `is new, and takes no calls until these nodes vote: ${awaited.join(", ")}`;
+      const advice = "start them, or continue without one by removing it (raftwork cluster remove)";
+      return new NoQuorumError({ group: log.group, found, advice });
+    }
     if (acceptOf?.() === undefined || applyLoop.leaderReplicaId === 0)
       return new NoQuorumError(log);
     // The leader refuses an update that it cannot validate yet.
@@ -206,7 +217,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#stopWaiting = null;
     };
     this.#stopWaiting = stopWaiting;
-    if (!this.#isLost) this.#checkQuorum(stopWaiting);
+    if (!this.#isLost && this.#dependencies.applyLoop.hasSeenLeader) this.#checkQuorum(stopWaiting);
   }
 
   /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */

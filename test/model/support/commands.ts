@@ -441,6 +441,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     {
       labels: fc.array(ref.workflowId, { minLength: 1, maxLength: 3 }),
       votersMax: fc.constantFrom(3, 5, 7),
+      founders: fc.array(ref.workflowId, { minLength: 1, maxLength: 3 }),
       type: fc.constant("MemberJoin" as const),
       nodeId: ref.workflowId,
       incarnation: anyNumber,
