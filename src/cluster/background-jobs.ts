@@ -83,6 +83,11 @@ export class ClusterJobs {
     this.#publisher.open();
   }
 
+  /** Whether a replica has told this leader that it can apply nothing. */
+  isStalled(replicaId: number): boolean {
+    return this.#silent.stalled.includes(replicaId);
+  }
+
   /** Recomputes the command level that all members know. */
   membersChanged(): void {
     const { group, replica, commandLevel } = this.#options;
@@ -133,6 +138,8 @@ const DISCONNECTED_CHECKS = 3;
 
 /** Detects unresponsive nodes of one group while this node leads. */
 class FailureDetector {
+  /** The other replicas that report an unresponsive host. */
+  stalled: readonly number[] = [];
   readonly #options: FailureDetectorOptions;
   readonly #checks: IntervalTimer;
   /** Number of consecutive failed checks, by replica id. */
@@ -160,6 +167,11 @@ class FailureDetector {
     const { replica, lost, isConnected } = this.#options;
     const status = replica.status();
     const silent = new Map<number, number>();
+    const stalled = status?.progress.filter(
+      (one) => one.hostSilent === true && one.id !== status.id,
+    );
+    const before = this.stalled;
+    this.stalled = stalled?.map(({ id }) => id) ?? [];
     if (status?.role === "leader") {
       for (const { id, recentlyActive, wasActive, hostSilent } of status.progress) {
         // If the interval is a multiple of the check-quorum round, every check may fall just after the start of a round.
@@ -169,7 +181,7 @@ class FailureDetector {
         silent.set(id, failedChecks);
         // `hostSilent` is set only after a timeout of its own, so one check is enough.
         const isSilent =
-          failedChecks === UNRESPONSIVE_CHECKS || (failedChecks === 1 && hostSilent === true);
+          failedChecks === UNRESPONSIVE_CHECKS || (hostSilent === true && !before.includes(id));
         if (isSilent || (failedChecks === DISCONNECTED_CHECKS && !isConnected(id))) lost(id);
       }
     }

@@ -55,6 +55,10 @@ interface BootstrapOptions {
   readonly abortSignal: AbortSignal;
 }
 
+/** Advice for a cluster that can elect no leader. */
+export const WAY_OUT =
+  "If most voters have lost their data, run `raftwork backup --consistency local` against a remaining node, and restore that backup";
+
 /** Delay between two attempts, in ms. */
 const RETRY_DELAY_MS = 100;
 /** Time until the first warning that the node is still waiting, and between later ones, in ms. */
@@ -149,7 +153,8 @@ class Bootstrap {
   async #hello(address: string, founding: BootstrapRequest): Promise<HelloAnswer | null> {
     const { transport, self, book, logger, abortSignal } = this.#options;
     try {
-      const payload = HELLO_CODEC.encode({ self, incarnation: 0, founding });
+      const wallMs = Math.max(1, Math.floor(this.#options.scheduler.wallMs()));
+      const payload = HELLO_CODEC.encode({ self, incarnation: 0, founding, wallMs });
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
       const answer = await callHello(transport, address, call);
       book.record(answer.self);
@@ -210,7 +215,7 @@ class Bootstrap {
       return false;
     }
     if (answer.outcome === "again") {
-      this.answers.set(target, "its cluster has no leader to accept this node");
+      this.answers.set(target, `its cluster has no leader to accept this node. ${WAY_OUT}`);
       this.#leaderAddress = answer.leaderAddress;
       return false;
     }

@@ -1,6 +1,6 @@
 /**
  * Address gossip. Gossip sends hellos to find unreachable nodes and to advertise this node's address, both at their known addresses and
- * through any other node that answers, because all nodes may have moved at once. Hellos also carry the reports of link-watch.ts.
+ * through any other node that answers, because all nodes may have moved at once. Hellos also carry the reports of link-watch.ts and peer-reports.ts.
  *
  * AddressBook holds the addresses, MissingMembers warns about unreachable members, and PeersFile stores the addresses across restarts.
  */
@@ -14,6 +14,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import type { LinkWatch } from "./link-watch.ts";
 import { callHello, HELLO_CODEC, type KnownNode } from "./messages.ts";
+import type { PeerReports } from "./peer-reports.ts";
 
 /** This node's advertised address. `saidAt` is raised when other nodes still use an earlier advertisement. */
 export interface SelfStatement extends KnownNode {
@@ -28,6 +29,7 @@ interface GossipOptions {
   readonly self: SelfStatement;
   readonly book: AddressBook;
   readonly links: LinkWatch;
+  readonly reports: PeerReports;
   /** Returns further addresses at which nodes of the cluster may be. */
   readonly extraAddresses: () => readonly string[];
   /** Returns the identity of this node's data directory. */
@@ -111,7 +113,7 @@ export class Gossip {
     // Drops nodes that the address book has forgotten.
     this.#toNotify = new Set(toNotify.map(({ nodeId }) => nodeId));
     for (const nodeId of this.#toNotify) this.#helloNode(nodeId);
-    const { extraAddresses, scheduler, book, links } = this.#options;
+    const { extraAddresses, scheduler, book, links, reports } = this.#options;
     links.check();
     const members = missing.filter(({ nodeId }) => book.isMember(nodeId));
     this.#missing.check(
@@ -121,7 +123,7 @@ export class Gossip {
       // Connected nodes may know the new addresses of the missing ones.
       this.helloAll();
       for (const address of extraAddresses()) this.#maybeSendHello(address);
-    } else if (links.isAnyDown) {
+    } else if (links.isAnyDown || reports.doClocksDiffer) {
       this.helloAll();
     }
     this.#timer = scheduler.setTimeout(() => {
@@ -146,7 +148,7 @@ export class Gossip {
   }
 
   async #sendHello(address: string): Promise<void> {
-    const { transport, self, book, links, logger } = this.#options;
+    const { transport, self, book, links, reports, logger } = this.#options;
     this.#inFlight.add(address);
     try {
       const { clusterId, incarnation } = this.#options.identity();
@@ -156,12 +158,14 @@ export class Gossip {
         incarnation,
         founding: "nothing",
         links: links.report(),
+        wallMs: reports.wallMs,
       });
       const call = { payload, timeoutMs: ROUND_MS, abortSignal: this.#stopping.signal };
       const answer = await callHello(transport, address, call);
       this.#missing.answered(address);
       // Another cluster has that address now. Its node ids may collide with those of this one.
       if (answer.clusterId !== "" && answer.clusterId !== clusterId) return;
+      reports.received(answer);
       if (answer.removed && answer.clusterId === clusterId) this.onRemoved();
       if (answer.clusterId === clusterId) links.received(answer.self.nodeId, answer.links ?? null);
       for (const known of answer.known) this.#supersedeStale(known);

@@ -1,7 +1,8 @@
 /**
  * HostWatch moves leadership away from a node whose host is unresponsive. The host is the thread that runs the user's functions; Raft
  * continues in its own thread while the host is stuck in one of them. The watch reports that to the Raft core, which reports it to the
- * peers. If this replica leads, the watch transfers leadership to a voter that has reported a responsive host.
+ * peers. If this replica leads, the watch transfers leadership to a voter that has reported a responsive host. A host whose
+ * disk has stalled can apply nothing, and counts as unresponsive too. The leader needs no write to transfer leadership.
  *
  * Invariants: it never waits for the host or for a transfer; the next check sees the outcome of both. Leadership goes only to a node that
  * has reported a responsive host in this term, so two unresponsive hosts do not pass it back and forth.
@@ -25,6 +26,8 @@ export interface HostWatchOptions {
    * leadership two to three checks later: 500 to 750 ms, or half to three quarters of this time if it is less than a second.
    */
   readonly timeoutMs: number;
+  /** @defaultValue never */
+  readonly isDiskStalled?: (() => boolean) | undefined;
   readonly replica: Pick<Replica, "status" | "steer">;
   /** Whether leadership may go to a voter, by its replica id. @defaultValue true for all */
   readonly mayLead?: ((replicaId: number) => boolean) | undefined;
@@ -38,6 +41,8 @@ const CHECK_INTERVAL_MAX_MS = 250;
 const CHECKS_PER_TIMEOUT_MIN = 4;
 /** Checks between reporting an unresponsive host and transferring leadership. */
 const CHECKS_BEFORE_TRANSFER = 2;
+/** The same for a stalled disk, which is found by a timer of its own. */
+const STALLED_CHECKS_BEFORE_TRANSFER = 4;
 /** Checks without a successor before a warning. One is not enough: a check-quorum round or a term may just have started. */
 const CHECKS_BEFORE_WARNING = 2;
 /** Delay before a failed transfer is retried, in ms. */
@@ -57,6 +62,7 @@ export class HostWatch {
   #transferredAt = -Infinity;
   /** Checks that found no successor since the host became unresponsive. */
   #checksWithoutSuccessor = 0;
+  #stalledChecks = 0;
 
   constructor(options: HostWatchOptions) {
     const { scheduler, timeoutMs } = options;
@@ -91,10 +97,14 @@ export class HostWatch {
     // never skipped, so that a thread that is always late still detects an unresponsive host.
     this.#hasSkipped = isSilent && isLate && !this.#hasSkipped;
     if (this.#hasSkipped) return;
-    this.#report(isSilent);
-    if (!isSilent) this.#checksWithoutSuccessor = 0;
+    const isStalled = this.#options.isDiskStalled?.() === true;
+    this.#stalledChecks = isStalled ? this.#stalledChecks + 1 : 0;
+    this.#report(isSilent || isStalled);
+    if (!isSilent && !isStalled) this.#checksWithoutSuccessor = 0;
     else if (silentMs > timeoutMs + CHECKS_BEFORE_TRANSFER * this.#everyMs)
-      this.#maybeTransfer(silentMs);
+      this.#maybeTransfer("the main thread is unresponsive", { silentForMs: Math.round(silentMs) });
+    else if (this.#stalledChecks > STALLED_CHECKS_BEFORE_TRANSFER)
+      this.#maybeTransfer("the disk has stalled", {});
   }
 
   #report(isSilent: boolean): void {
@@ -107,7 +117,7 @@ export class HostWatch {
     if (isReported === true) this.#reportedSilent = isSilent;
   }
 
-  #maybeTransfer(silentMs: number): void {
+  #maybeTransfer(problem: string, fields: Record<string, number>): void {
     const { replica, scheduler, logger } = this.#options;
     const now = scheduler.now();
     if (now - this.#transferredAt < BETWEEN_TRANSFERS_MS) return;
@@ -115,13 +125,9 @@ export class HostWatch {
     // A transfer in progress is timed out by the core.
     if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return;
     const successor = this.#successor(status);
-    const unresponsiveForMs = Math.round(silentMs);
     if (successor !== null) {
       this.#transferredAt = now;
-      logger.warn(
-        { silentForMs: unresponsiveForMs, successor },
-        "the main thread is unresponsive; transferring leadership",
-      );
+      logger.warn({ ...fields, successor }, `${problem}; transferring leadership`);
       replica.steer((node) => {
         node.transferLeader(successor);
       });
@@ -129,10 +135,7 @@ export class HostWatch {
     }
     this.#checksWithoutSuccessor += 1;
     if (this.#checksWithoutSuccessor === CHECKS_BEFORE_WARNING) {
-      logger.warn(
-        { silentForMs: unresponsiveForMs },
-        "the main thread is unresponsive, but no other voter is known to be ready for leadership",
-      );
+      logger.warn(fields, `${problem}, but no other voter is known to be ready for leadership`);
     }
   }
 

@@ -61,10 +61,12 @@ export interface Hello {
   readonly founding: BootstrapRequest;
   /** Missing from older versions, and from a node that is still opening. */
   readonly links?: LinkReport | null;
+  /** The sender's clock, in ms since 1970; missing from older versions. */
+  readonly wallMs?: number | undefined;
 }
 
 /** The response to a hello: the responder and the nodes that it knows. */
-export interface HelloAnswer {
+export interface HelloAnswer extends Pick<Hello, "wallMs"> {
   /** "" while the node is empty. */
   readonly clusterId: string;
   readonly incarnation: number;
@@ -182,6 +184,7 @@ export const HELLO_CODEC: MessageCodec<Hello> = messageCodec(
     founding: oneOf(BOOTSTRAP_REQUESTS),
     self: KNOWN_NODE,
     links: nullable(LINK_REPORT),
+    wallMs: optional(uint64),
   },
 );
 
@@ -210,6 +213,7 @@ export const HELLO_ANSWER_CODEC: MessageCodec<HelloAnswer> = messageCodec(
     removed: flag,
     word: oneOf(VOTE_ANSWERS),
     links: nullable(LINK_REPORT),
+    wallMs: optional(uint64),
   },
 );
 

@@ -27,6 +27,7 @@ import {
   type LeaveAnswer,
   METHODS,
 } from "./messages.ts";
+import type { PeerReports } from "./peer-reports.ts";
 import { isConfigured } from "./peers.ts";
 
 export interface RemovalDependencies {
@@ -182,6 +183,8 @@ interface StartingNode {
   readonly clusterId: string;
   /** Addresses at which other nodes may be. */
   readonly addresses: readonly string[];
+  /** Gets the answers, so that the clocks are compared before the first election. */
+  readonly reports: PeerReports;
   readonly abortSignal: AbortSignal;
 }
 
@@ -190,15 +193,22 @@ interface StartingNode {
  * @throws {JoinRefusedError} when the node was removed.
  */
 export async function refuseRemoved(node: StartingNode): Promise<void> {
-  const { transport, self, incarnation, clusterId, abortSignal } = node;
-  const payload = HELLO_CODEC.encode({ self, incarnation, founding: "nothing" });
+  const { transport, self, incarnation, clusterId, reports, abortSignal } = node;
+  const payload = HELLO_CODEC.encode({
+    self,
+    incarnation,
+    founding: "nothing",
+    wallMs: reports.wallMs,
+  });
   const targets = [...new Set(node.addresses)].filter(
     (address) => address !== "" && address !== self.address,
   );
   const answers = await Promise.allSettled(
     targets.map(async (address) => {
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
-      return callHello(transport, address, call);
+      const answer = await callHello(transport, address, call);
+      if (["", clusterId].includes(answer.clusterId)) reports.received(answer);
+      return answer;
     }),
   );
   const isRemoved = answers.some(

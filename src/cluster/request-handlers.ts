@@ -37,6 +37,7 @@ import {
   PUBLISH_CODEC,
   TRANSFER_CODEC,
 } from "./messages.ts";
+import type { PeerReports } from "./peer-reports.ts";
 import { assertOwn, handlePublish } from "./publishing.ts";
 import { handleLeave, hasLeft, reachesQuorum } from "./removal.ts";
 import { handleTransfer, raftLeadership, type TransferParts } from "./transfer.ts";
@@ -47,6 +48,7 @@ interface RequestHandlersOptions {
   readonly transport: Transport;
   readonly book: AddressBook;
   readonly links: LinkWatch;
+  readonly reports: PeerReports;
   readonly policy: MembershipPolicy;
   /** Node ids in this node's `initialNodes`. */
   readonly listed: readonly string[];
@@ -77,6 +79,7 @@ export class RequestHandlers {
   /** Starts answering hellos, the only request that a bootstrapping node can handle. */
   answerHellos(): void {
     const { transport, store, book, links, self, members, configuration, onNews } = this.#options;
+    const { reports } = this.#options;
     transport.handle(METHODS.hello, (payload, call) => {
       const { from } = call;
       const caller = HELLO_CODEC.decode(payload);
@@ -84,6 +87,7 @@ export class RequestHandlers {
       const own = store.identity?.clusterId;
       // A node of another cluster may have the same id as a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
+      if (!isForeign) reports.received(caller);
       if (!isForeign && book.record(caller.self, caller.incarnation)) onNews();
       if (from.clusterId === own) links.received(caller.self.nodeId, caller.links ?? null);
       // A node without a group has nothing that others could join.
@@ -92,7 +96,8 @@ export class RequestHandlers {
       const removed = hasLeft(caller, members(), configuration());
       const vote = this.#voteFor(caller);
       const answer = { clusterId, incarnation, self, known: book.all(), removed, word: vote };
-      return Promise.resolve(HELLO_ANSWER_CODEC.encode({ ...answer, links: links.report() }));
+      const reported = { links: links.report(), wallMs: reports.wallMs };
+      return Promise.resolve(HELLO_ANSWER_CODEC.encode({ ...answer, ...reported }));
     });
   }
 

@@ -57,7 +57,8 @@ export function resumeForCancel(
 }
 
 function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): void {
-  const pausedMs = run.pauseSeq === null ? null : changes.machineTime - pausedSince(run, changes);
+  const pausedMs =
+    run.pauseSeq === null ? null : Math.max(0, changes.machineTime - pausedSince(run, changes));
   appendEvent(run, entry, changes);
   run.pauseSeq = null;
   putRunRecord(run, changes);

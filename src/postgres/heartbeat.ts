@@ -27,6 +27,8 @@ export interface HeartbeatParts extends Dependencies {
   readonly leaseMs: number;
   /** Returns the highest replica id that a member has had. */
   readonly lastReplicaId: () => number;
+  /** True while this node's disk or clock is faulty. It then lets the other nodes take the lease first. */
+  readonly isFaulty: () => boolean;
   /** Called after each successful heartbeat. */
   readonly onBeat: () => void;
 }
@@ -37,6 +39,7 @@ interface BeatRow {
   readonly holder: string;
   readonly successor: string;
   readonly expired: boolean;
+  readonly clock: string;
   readonly id: string | null;
   readonly name: string;
   readonly boot: string;
@@ -72,7 +75,7 @@ const ID_TAKEN = "23505";
 /** Without the limit, the planner expects hundreds of rows until the table is analyzed, and may compile the statement every time. */
 const BEAT = `with beat as (update raftwork.node set seen = now() where boot = $1)
   select term, holder, successor, until <= now() as expired, node.id, name, boot, address, level, labels, removed,
-    seen::text, extract(epoch from now() - seen) * 1000 as age
+    seen::text, extract(epoch from now() - seen) * 1000 as age, extract(epoch from clock_timestamp()) * 1000 as clock
   from (select * from raftwork.cluster limit 1) cluster left join raftwork.node on true order by node.id`;
 const ACQUIRE = `update raftwork.cluster set term = term + 1, holder = $2, successor = 0, until = now() + ${LEASE}
   where until <= now() or $2 in (holder, successor) returning term, ${DURABLY}`;
@@ -106,6 +109,8 @@ export class Heartbeat {
   /** Intervals since the last successful heartbeat. */
   #missedBeats = 0;
   #tickedAt = 0;
+  /** Intervals for which no leader has been known. */
+  #leaderlessBeats = 0;
   /** Intervals for which another process has had this node's id; null unless it has. */
   #refusedBeats: number | null = null;
   /** The node to which the lease is to be released, or 0 for any; null if no release is due. */
@@ -173,6 +178,7 @@ export class Heartbeat {
     if (this.#missedBeats === 0) for (const silence of this.#silence.values()) silence.beats += 1;
     if (this.#refusedBeats !== null) this.#refusedBeats += 1;
     this.#missedBeats += 1;
+    this.#leaderlessBeats = this.leaderId === 0 ? this.#leaderlessBeats + 1 : 0;
     this.wake();
     if (!this.isCutOff) return;
     // After a failover, old connections may be silent. The intervals double, so that a slow login can finish.
@@ -187,6 +193,7 @@ export class Heartbeat {
     if (this.#successor !== null) await this.#release(this.#successor);
     await this.#renew();
     if (this.replicaId === 0) await this.#register();
+    const askedAt = this.#parts.scheduler.now();
     const rows = await database.query<BeatRow>(BEAT, [this.#bootId]);
     const [lease] = rows;
     const term = Number(lease?.term ?? 0);
@@ -195,6 +202,7 @@ export class Heartbeat {
       throw new DatabaseLostCommitsError({ database: database.name, reason });
     }
     this.#missedBeats = 0;
+    log.databaseOffsetMs = Number(lease.clock) - askedAt;
     const expired = this.#readNodes(rows);
     this.nodesTerm = term;
     const [holder, successor] = [Number(lease.holder), Number(lease.successor)];
@@ -263,6 +271,8 @@ export class Heartbeat {
   async #acquire(): Promise<void> {
     const { database, leaseMs, log } = this.#parts;
     if (!this.mayLead || this.replicaId === 0 || this.#successor !== null) return;
+    const givesWay = log.hasFollowers && this.#leaderlessBeats < CUT_OFF_BEATS;
+    if (givesWay && this.#parts.isFaulty()) return;
     const until = this.#leaseEnd();
     const values = [leaseMs, this.replicaId];
     const [lease] = await database.query<{ term: string }>(ACQUIRE, values);

@@ -9,6 +9,7 @@ import type { ClusterGroup } from "../cluster/cluster-group.ts";
 import { DefinitionWatch } from "../cluster/definition-watch.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { linkToLeaders, sendStepRequest } from "../cluster/leader-calls.ts";
+import { MachineWatch } from "../cluster/machine-watch.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "../cluster/member-admin.ts";
 import { encodePublishAnswer, METHODS, PUBLISH_CODEC } from "../cluster/messages.ts";
 import { handlePublish, Publisher } from "../cluster/publishing.ts";
@@ -24,8 +25,8 @@ import {
 } from "../errors/index.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { LABELS_MAX, levelOfAll, type Member, type Members } from "../model/commands/members.ts";
-import type { HostFigures } from "../replica/host-figures.ts";
-import { checkLimits, type Limits, type ReplicaLimits } from "../replica/options.ts";
+import type { HostFigures, MachineFigures } from "../replica/host-figures.ts";
+import { checkLimits, DISK_STALL_MS, type Limits, type ReplicaLimits } from "../replica/options.ts";
 import type { HostDependencies, LeaderNotice, RaftHost } from "../runtime/host/raft-host.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import type { StorageBackend } from "../storage/table/key-value-store.ts";
@@ -87,6 +88,8 @@ export class PostgresHost implements RaftHost {
   readonly #options: PostgresHostOptions & Pick<Dependencies, "channel">;
   readonly #state: LocalState;
   readonly #heartbeat: Heartbeat;
+  readonly #machine: MachineWatch;
+  #isFaulty = false;
   readonly #messages: Messages;
   readonly #trimming: Trimming;
   readonly #membership: Job;
@@ -120,7 +123,16 @@ export class PostgresHost implements RaftHost {
       log,
       self,
       lastReplicaId: () => this.#group?.members().lastReplicaId ?? 0,
+      isFaulty: () => this.#isFaulty,
       onBeat: () => this.#beaten(),
+    });
+    this.#machine = new MachineWatch({
+      ...shared,
+      diskStallMs: DISK_STALL_MS,
+      writes: () => [state.writing],
+      referenceMs: log.referenceMs,
+      machineTimeNow: () => log.machineTimeNow(),
+      onCheck: (figures) => this.#machineChecked(figures),
     });
     this.#messages = new Messages(shared, this.#heartbeat);
     this.#trimming = new Trimming({
@@ -209,6 +221,7 @@ export class PostgresHost implements RaftHost {
     await environment?.admit();
     await this.#listen();
     if (this.#failure === null) this.#heartbeat.start(environment?.tag);
+    this.#machine.checks.start();
     this.#pollWithoutNotifications();
     const isMember = (): boolean => {
       this.#membership.wake();
@@ -267,6 +280,7 @@ export class PostgresHost implements RaftHost {
     this.#heartbeat.mayLead = false;
     this.#publisher?.stop();
     this.#watch?.stop();
+    this.#machine.checks.stop();
   }
 
   openSnapshot(): GroupSnapshot {
@@ -276,7 +290,7 @@ export class PostgresHost implements RaftHost {
   figures(): Promise<HostFigures> {
     const figures = this.log.figures();
     const snapshots = { ...figures.snapshots, ...this.#trimming.counts };
-    return Promise.resolve({ ...figures, snapshots });
+    return Promise.resolve({ ...figures, snapshots, machine: this.#machine.figures });
   }
 
   /** Nothing to do before a close: `stop` releases the lease. */
@@ -406,6 +420,16 @@ export class PostgresHost implements RaftHost {
       this.#pollWithoutNotifications();
     };
     this.#poll = scheduler.setTimeout(again, isActive ? POLL_ACTIVE_MS : POLL_IDLE_MS);
+  }
+
+  /** Transfers leadership once for each fault, so that it does not circle if all nodes have one. */
+  #machineChecked({ isDiskStalled, clockAheadMs }: MachineFigures): void {
+    const wasFaulty = this.#isFaulty;
+    this.#isFaulty = isDiskStalled || clockAheadMs > 0;
+    if (wasFaulty || !this.#isFaulty || this.log.leaseTerm === 0 || !this.log.hasFollowers) return;
+    this.admin.transfer().catch((err: unknown) => {
+      this.#options.logger.warn({ err }, "failed to transfer leadership away from a faulty node");
+    });
   }
 
   #beaten(): void {

@@ -42,6 +42,8 @@ export class LocalState {
   /** The newest entry that the state includes; null while the state is empty. */
   position: Position | null = null;
   generation = 1;
+  /** The write in flight; null if there is none. */
+  writing: Promise<unknown> | null = null;
   readonly #store: CheckedStore;
   readonly #location: string;
   readonly #clusterId: Buffer;
@@ -139,7 +141,9 @@ export class LocalState {
   }
 
   #inOrder<T>(write: () => Promise<T>): Promise<T> {
-    const written = this.#writes.then(write);
+    const written = this.#writes
+      .then(() => (this.writing = write()))
+      .finally(() => (this.writing = null));
     // The caller gets the error.
     this.#writes = written.catch(() => null);
     return written;

@@ -91,6 +91,14 @@ export class PostgresLog implements ReplicatedLog {
   hasListeners = false;
   /** Size of the rows that this node has appended, in bytes. */
   appendedBytes = 0;
+  /** Offset from the monotonic clock to the database's; null before the first heartbeat. */
+  databaseOffsetMs: number | null = null;
+  /** Returns the time of the database. */
+  readonly referenceMs = (): number => {
+    const { scheduler } = this.#parts;
+    const offsetMs = this.databaseOffsetMs;
+    return offsetMs === null ? scheduler.wallMs() : scheduler.now() + offsetMs;
+  };
   readonly #parts: PostgresLogParts;
   readonly #proposals: ProposalQueue;
   readonly #transfers: Job;
@@ -133,7 +141,7 @@ export class PostgresLog implements ReplicatedLog {
     this.#transfers = new Job("log", parts, () => this.#transfer());
     this.#reads = new Job("read index", parts, () => this.#answerReads());
     this.#notifications = new Job("notify", parts, () => notify(parts, "log"));
-    this.#clock = new LogClock(parts, 0);
+    this.#clock = new LogClock({ ...parts, referenceMs: this.referenceMs }, 0);
     this.#last = parts.state.position ?? { index: ORIGIN, term: ORIGIN, hash: NO_BYTES };
     this.#applied = this.#last;
   }
@@ -258,6 +266,7 @@ export class PostgresLog implements ReplicatedLog {
   leased(term: number, until: number): void {
     if (term !== this.#leaseTerm) {
       this.stepDown();
+      this.#clock.correct();
       this.#leaseTerm = term;
       this.poll();
     }
@@ -266,6 +275,7 @@ export class PostgresLog implements ReplicatedLog {
 
   /** Ends this node's term, if it has one. */
   stepDown(): void {
+    if (this.#term !== 0) this.#clock.observe(this.#clock.now());
     if (this.#term !== 0) this.#emit({ type: "lostLeadership", term: this.#term });
     this.#drop(this.#proposals.termEnded(), "notLeader");
     this.#term = 0;
@@ -277,6 +287,7 @@ export class PostgresLog implements ReplicatedLog {
 
   /** Reports the holder of the lease; 0 if there is none. */
   leaderKnown(term: number, leaderReplicaId: number): void {
+    if (this.#leaseTerm === 0) this.#clock.correct();
     this.#emit({ type: "leaderKnown", term, leaderReplicaId });
   }
 

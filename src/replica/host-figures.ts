@@ -27,10 +27,20 @@ export interface ReplicaFigures {
   readonly snapshots: SnapshotCounts;
 }
 
+/** The state of a node's disk and clock. A lead of at most a minute counts as 0. */
+export interface MachineFigures {
+  readonly isDiskStalled: boolean;
+  /** Lead of this node's clock over most voters or the database, in ms. */
+  readonly clockAheadMs: number;
+  /** Lead of the log's time over the clock, in ms. */
+  readonly logAheadMs: number;
+}
+
 /** Metrics of a log host and one of its replicas. */
 export interface HostFigures extends ReplicaFigures {
   /** Durations of the log flushes. */
   readonly flushes: Spread;
   /** The certificates of `cluster.tls` that are in use. */
   readonly certificates?: readonly CertificateExpiry[] | undefined;
+  readonly machine?: MachineFigures;
 }

@@ -2,24 +2,37 @@
  * The log clock of a group: the time that batches carry.
  *
  * It advances with the monotonic clock from the newest batch that this node has received, slews towards the wall clock by at most 500 ppm,
- * and jumps to a wall clock that is far ahead. Invariants: readings never run backwards, and no reading is below the time of an observed
- * batch.
+ * and jumps to a wall clock that is far ahead. A jump cannot be undone once a batch carries it, so a wall clock far ahead of the reference
+ * is not followed. Invariants: readings run backwards only in `correct`, and no reading is below the time of an observed batch.
  */
 import type { Scheduler } from "../util/scheduler.ts";
 
 /** Maximum correction towards the wall clock, as a share of the elapsed time: 500 ppm, as in NTP. */
 const SLEW_RATIO = 500e-6;
 
+/** A clock that is further ahead of its reference is wrong, in ms. */
+export const CLOCK_AHEAD_MAX_MS = 60_000;
+
 export interface LogClockOptions {
   readonly scheduler: Scheduler;
+  /** Returns the time of most voters, or of the database. @defaultValue the wall clock */
+  readonly referenceMs?: (() => number) | undefined;
   /** If the wall clock is further ahead than this, in ms, the clock jumps to it. @defaultValue 1000 */
   readonly clockSkewMaxMs?: number | undefined;
   /** Called with the size of each jump, in ms. */
   readonly onJump?: ((jumpMs: number) => void) | undefined;
 }
 
+/** Returns the wall clock, or the reference if the wall clock is far ahead of it. */
+export function trustedWallMs({ scheduler, referenceMs }: LogClockOptions): number {
+  const wallMs = scheduler.wallMs();
+  const reference = referenceMs?.() ?? wallMs;
+  return wallMs - reference > CLOCK_AHEAD_MAX_MS ? reference : wallMs;
+}
+
 /** The clock of one group on one node. */
 export class LogClock {
+  readonly #options: LogClockOptions;
   readonly #scheduler: Scheduler;
   readonly #clockSkewMaxMs: number;
   readonly #onJump: ((jumpMs: number) => void) | null;
@@ -27,14 +40,18 @@ export class LogClock {
   #reading: number;
   /** Monotonic time of the last reading. */
   #readAt: number;
+  /** Offset from the monotonic clock to the time that the log has reached. */
+  #logOffset: number;
 
   /** Starts at the later of the known machine time and the wall clock. */
   constructor(options: LogClockOptions, machineTime: number) {
+    this.#options = options;
     this.#scheduler = options.scheduler;
     this.#clockSkewMaxMs = options.clockSkewMaxMs ?? 1000;
     this.#onJump = options.onJump ?? null;
     this.#readAt = options.scheduler.now();
-    this.#reading = Math.max(machineTime, options.scheduler.wallMs());
+    this.#reading = Math.max(machineTime, trustedWallMs(options));
+    this.#logOffset = machineTime - this.#readAt;
   }
 
   /** Returns the time for a new batch, in whole ms. */
@@ -43,7 +60,8 @@ export class LogClock {
     const elapsed = Math.max(0, monotonic - this.#readAt);
     this.#readAt = monotonic;
     this.#reading += elapsed;
-    const behind = this.#scheduler.wallMs() - this.#reading;
+    let behind = this.#scheduler.wallMs() - this.#reading;
+    if (behind > this.#clockSkewMaxMs) behind = trustedWallMs(this.#options) - this.#reading;
     if (behind > this.#clockSkewMaxMs) {
       this.#reading += behind;
       this.#onJump?.(behind);
@@ -57,5 +75,14 @@ export class LogClock {
   /** Advances the clock to the time of another leader's batch, if that is later. */
   observe(machineTime: number): void {
     if (machineTime > this.now()) this.#reading = machineTime;
+    this.#logOffset = Math.max(this.#logOffset, machineTime - this.#readAt);
+  }
+
+  /** Takes back a jump that has not reached the log. It came from a wrong wall clock, before there was a reference. Not for a leader. */
+  correct(): void {
+    const { scheduler, referenceMs } = this.#options;
+    if (this.now() - (referenceMs?.() ?? scheduler.wallMs()) <= CLOCK_AHEAD_MAX_MS) return;
+    const rightMs = Math.max(this.#readAt + this.#logOffset, trustedWallMs(this.#options));
+    if (this.#reading - rightMs > CLOCK_AHEAD_MAX_MS) this.#reading = rightMs;
   }
 }

@@ -21,6 +21,7 @@ import { type Scheduler, systemScheduler, type TimerHandle } from "../util/sched
 import { TaskGroup } from "../util/task-group.ts";
 import { FlushBatches, type FlushBatchesOptions } from "./flush-batches.ts";
 import type { HostFigures } from "./host-figures.ts";
+import type { LogClockOptions } from "./log-clock.ts";
 import {
   checkLimits,
   checkTiming,
@@ -35,7 +36,7 @@ import type { ReplicaHost, SendSnapshot } from "./replica-host.ts";
 import { Saver } from "./saves.ts";
 import type { FlushWork } from "./storage-work.ts";
 
-export interface LogHostOptions {
+export interface LogHostOptions extends Pick<LogClockOptions, "referenceMs"> {
   readonly store: NodeStore;
   /** @defaultValue the clocks and timers of the process */
   readonly scheduler?: Scheduler | undefined;
@@ -131,6 +132,7 @@ export class LogHost implements ReplicaHost<Replica> {
         timing: this.#timing,
         limits: this.limits,
         scheduler: this.#scheduler,
+        referenceMs: options.referenceMs,
         random,
         logger: this.#logger.child({ group }),
       });
@@ -170,6 +172,11 @@ export class LogHost implements ReplicaHost<Replica> {
   /** Whether threads wait for processors, so that many commands should go in one batch. */
   get isContended(): boolean {
     return this.#flushBatches.isContended;
+  }
+
+  /** The flush and the save in flight; null for none. */
+  get writes(): ReadonlyArray<object | null> {
+    return [this.#flushInFlight, this.#saver.saving];
   }
 
   /** The log of a group. @throws {InvariantError} when the store has no such group. */

@@ -7,6 +7,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { TaskGroup } from "../util/task-group.ts";
+import type { LogClockOptions } from "./log-clock.ts";
 import type { Limits, Timing } from "./options.ts";
 
 /** A snapshot of a group that is being sent to another node. */
@@ -49,7 +50,7 @@ export interface ReplicaHost<R> {
   readonly tasks: TaskGroup;
 }
 
-export interface ReplicaOptions<R> {
+export interface ReplicaOptions<R> extends Pick<LogClockOptions, "referenceMs"> {
   readonly host: ReplicaHost<R>;
   readonly store: GroupStore;
   readonly timing: Timing;

@@ -388,10 +388,12 @@ export class Replica implements ReplicatedLog {
     if (change === null) return;
     const { lost, won, leader } = change;
     if (lost !== null) {
+      this.#clock.observe(this.#clock.now());
       this.#outbox.push({ type: "lostLeadership", term: lost });
       this.#snapshots.lostLeadership();
       this.#drop(this.#proposals.termEnded(), "notLeader");
     }
+    this.#clock.correct();
     if (won !== null) {
       this.#reads.lease.elected();
       this.#outbox.push({ type: "becameLeader", ...won });
@@ -452,10 +454,10 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
 
 /** Creates the log clock of a group, starting no earlier than `machineTime`. */
 function makeClock<R>(options: ReplicaOptions<R>, machineTime: number): LogClock {
-  const { scheduler, timing, logger, store } = options;
+  const { timing, logger, store } = options;
   const onJump = (jumpMs: number): void =>
     logger.warn({ group: store.group, jumpMs }, "the log clock jumped forward to the wall clock");
-  return new LogClock({ scheduler, clockSkewMaxMs: timing.clockSkewMaxMs, onJump }, machineTime);
+  return new LogClock({ ...options, clockSkewMaxMs: timing.clockSkewMaxMs, onJump }, machineTime);
 }
 
 /** Advances the clock to the times in another leader's entries. */

@@ -20,7 +20,8 @@ import {
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { COMMAND_LEVEL } from "../model/commands/command-levels.ts";
 import { heldRows } from "../model/commands/hold.ts";
-import { decodeMachineRecord, decodeRunRecord } from "../model/run-record.ts";
+import { allQueueStarts } from "../model/commands/queue-commands.ts";
+import { decodeMachineRecord, decodeRunRecord, encodeMachineRecord } from "../model/run-record.ts";
 import {
   MACHINE_KEY,
   parseStatusKey,
@@ -30,6 +31,7 @@ import {
 } from "../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../model/state/state-reader.ts";
 import { readRow, readValue } from "../model/state/state-rows.ts";
+import { CLOCK_AHEAD_MAX_MS } from "../replica/log-clock.ts";
 import {
   type BackupHeader,
   type BackupInfo,
@@ -116,7 +118,10 @@ export async function restore(
     const index = info.index + 1;
     // Fencing tokens contain the term.
     const term = Math.max(info.term + TERM_MARGIN, Math.floor((Date.now() - TERM_EPOCH_MS) / 1000));
-    const rows = restoredRows(pages, heldRows({ backupTime: info.time }, node));
+    const now = Date.now();
+    const isAhead = info.time - now > CLOCK_AHEAD_MAX_MS;
+    const held = heldRows({ backupTime: isAhead ? now : info.time }, node);
+    const rows = restoredRows(isAhead ? setBack(pages, now) : pages, held);
     if (externalLog !== null) {
       const confirmed = async (database: string) => confirm?.(info, { ...checked, database });
       await externalLog.restore({ index, term, pages: rows }, confirmed);
@@ -191,6 +196,21 @@ async function* restoredRows(
   const published = publishedKey("");
   for await (const page of pages) yield page.filter(({ key }) => !key.startsWith(published));
   yield held;
+}
+
+/** Sets the machine time back to `now`, and forgets the starts that count towards the rates of queues. */
+async function* setBack(
+  pages: AsyncIterable<readonly StateRow[]>,
+  now: number,
+): AsyncGenerator<readonly StateRow[]> {
+  for await (const page of pages) {
+    yield page.flatMap(({ key, value }) => {
+      if (key !== MACHINE_KEY) return key.startsWith(allQueueStarts().gte) ? [] : { key, value };
+      const record = decodeMachineRecord(value);
+      const machineTime = Math.min(record.machineTime, now);
+      return { key, value: encodeMachineRecord({ ...record, machineTime }) };
+    });
+  }
 }
 
 /** Counts the running runs of each workflow. As in listings, those of schedules are omitted. */

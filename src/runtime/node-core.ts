@@ -108,6 +108,7 @@ export type WorkflowSideOptions = Omit<
   | "tapLog"
   | "abortSignal"
   | "onTime"
+  | "mainThread"
   | "onKeyUsage"
   | "isGathered"
   | "openRunQueue"

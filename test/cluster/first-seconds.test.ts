@@ -72,6 +72,24 @@ describe("the first start", () => {
   });
 });
 
+test("after two of three volumes are lost, all logs and the error name the way out", async () => {
+  const at = await openCluster({ seed: 1, workflows });
+  for (const nodeId of ["n1", "n2"]) {
+    at.kill(nodeId);
+    at.wipe(nodeId);
+    at.start(nodeId).catch(() => {});
+  }
+  await at.advance(12_000);
+  await expect(at.wait(startOrder(at, "n3"))).rejects.toThrow("restore a local backup");
+  const advice = at.lines.filter((line) => JSON.stringify(line).includes("--consistency local"));
+  expect(advice.map(({ fields, level }) => `${String(fields["nodeId"])} ${level}`).sort()).toEqual([
+    "n1 warn",
+    "n2 warn",
+    "n3 error",
+  ]);
+  for (const nodeId of ["n1", "n2"]) at.kill(nodeId);
+});
+
 describe("a node that restarts before the others", () => {
   async function restartFirst(): Promise<NodeCluster> {
     const at = await openCluster({ seed: 1, workflows });

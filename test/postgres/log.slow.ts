@@ -60,6 +60,27 @@ async function open(url: string, name?: string, { log = {}, ...options } = {}) {
   return runtime;
 }
 
+test("a leader whose clock jumps ahead of the database's hands over, and keeps the log's time", async () => {
+  const url = await server.createDatabase();
+  const today = defineWorkflow({ name: "today", version: 1 }, async (ctx) => ctx.now());
+  const options = { workflows: [today], log: { lease: "2s" } };
+  const amber = await open(url, "amber", options);
+  await open(url, "birch", options);
+  await expect.poll(() => amber.cluster.info().members, EVENTUALLY).toHaveLength(2);
+  const { term } = amber.cluster.info();
+  const realNow = Date.now;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => realNow() + 30 * 86_400_000);
+  try {
+    expect(await amber.runWorkflow(today)).toBeLessThan(realNow() + 60_000);
+    // Both nodes are ahead, so one of them must lead anyway.
+    await expect.poll(() => amber.cluster.info().term, EVENTUALLY).toBeGreaterThan(term);
+    expect(await amber.runWorkflow(today)).toBeLessThan(realNow() + 60_000);
+    expect(JSON.stringify(lines)).toContain("this node's clock is ahead");
+  } finally {
+    clock.mockRestore();
+  }
+});
+
 /** Starts a run that waits for a signal, and resolves when its step is committed. */
 async function startWaiter(runtime: WorkflowRuntime): Promise<void> {
   const run = await runtime.startWorkflow(waiter, null, { workflowId: "w" });

@@ -62,6 +62,42 @@ async function finish(runtime: WorkflowRuntime): Promise<{ before: number; after
   return (await runtime.getRun("o").waitForCompletion()) as { before: number; after: number };
 }
 
+test("a restore sets back a log that is ahead, but not the time of a run", async () => {
+  const DAY_MS = 86_400_000;
+  const times = defineWorkflow({ name: "times", version: 1 }, async (ctx, until: number) => {
+    const before = ctx.now();
+    await ctx.waitForSignal("go");
+    await ctx.sleepUntil(until);
+    return { before, after: ctx.now() };
+  });
+  const root = temporaryDirectory();
+  const [file, dataDir] = [join(root, "b.rwb"), join(root, "new")];
+  const realNow = Date.now;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => realNow() + 30 * DAY_MS);
+  try {
+    await using old = await open({ dataDir: join(root, "old"), workflows: [times] });
+    await old.startWorkflow(times, 0, { workflowId: "old" });
+    await old.getRun("old").pause();
+    clock.mockRestore();
+    await old.backup(file);
+  } finally {
+    clock.mockRestore();
+  }
+  await WorkflowRuntime.restore(file, { dataDir });
+  await using runtime = await open({ dataDir, workflows: [times] });
+  await runtime.cluster.release();
+  const until = Date.now() + 200;
+  const fresh = await runtime.startWorkflow(times, until);
+  const old = runtime.getRun("old");
+  await Promise.all([fresh.signal("go"), old.resume(), old.signal("go")]);
+  const { before, after } = await fresh.waitForCompletion();
+  expect(before).toBeLessThan(Date.now() + DAY_MS);
+  expect(after).toBeGreaterThanOrEqual(until);
+  const kept = (await old.waitForCompletion()) as { before: number; after: number };
+  expect(kept.before).toBeGreaterThan(Date.now() + 29 * DAY_MS);
+  expect(kept.after).toBeGreaterThanOrEqual(kept.before);
+});
+
 function contentsOf(directory: string): unknown {
   const files = filesWith(directory, "");
   return files.map((name) => [name, readFileSync(join(directory, name)).toString("base64")]);

@@ -13,6 +13,7 @@ import { type ReplicaLimits, type TimingOptions } from "../../src/replica/option
 import type { ExecutionOptions } from "../../src/runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
+import type { OpenRuntimeOptions, openNode } from "../../src/testing/custom-runtime.ts";
 import { MemoryNodes } from "../../src/testing/memory-nodes.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
@@ -67,6 +68,8 @@ export class NodeCluster extends MemoryNodes {
   readonly events: string[] = [];
   /** The nodes' log lines. */
   readonly lines: LogLine[] = [];
+  /** How far the wall clock of a node is ahead, in ms. */
+  readonly skewsMs = new Map<string, number>();
   readonly #options: NodeClusterOptions;
 
   constructor(options: NodeClusterOptions) {
@@ -259,6 +262,12 @@ export class NodeCluster extends MemoryNodes {
     await this.wait(
       Promise.all(this.living.map((nodeId) => this.core(nodeId).close({ drainMs: 0 }))),
     );
+  }
+
+  protected override openProcess(options: OpenRuntimeOptions): ReturnType<typeof openNode> {
+    const { nodeId, scheduler } = options;
+    scheduler.wallMs = () => this.scheduler.wallMs() + (this.skewsMs.get(nodeId) ?? 0);
+    return super.openProcess(options);
   }
 
   #listen(nodeId: string, events: EventHub<RuntimeEvents>): void {

@@ -159,7 +159,10 @@ export class PostgresNodes extends MemoryNodes {
       this.#clock = { ms, setAt };
       await client.query(`set test.now = ${ms}`);
     }
-    const statement = text.replaceAll("raftwork.", `${this.#schema}.`).replaceAll("now()", NOW);
+    const statement = text
+      .replaceAll("raftwork.", `${this.#schema}.`)
+      .replaceAll("now()", NOW)
+      .replaceAll("clock_timestamp()", `to_timestamp(${this.#scheduler.wallMs() / 1000})`);
     return (await client.query(statement, [...values])).rows;
   }
 }

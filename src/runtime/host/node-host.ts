@@ -4,6 +4,8 @@ import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { ClusterNode, ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { CandidateSource } from "../../cluster/discovery/discoveries.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
+import type { HostWatchOptions } from "../../cluster/host-watch.ts";
+import { MachineWatch } from "../../cluster/machine-watch.ts";
 import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
 import { aloneAdmin } from "../../cluster/standalone.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
@@ -77,6 +79,8 @@ export interface NodeHostOptions {
   readonly openRunQueue?: LogHostOptions["openRunQueue"];
   /** Called at each tick, and when the leader lease has changed. @defaultValue none */
   readonly onTime?: LogHostOptions["onTime"];
+  /** Signs of life of the main thread. @defaultValue this host runs in the main thread */
+  readonly mainThread?: Pick<HostWatchOptions, "unresponsiveForMs" | "timeoutMs"> | undefined;
 }
 
 /** The Raft host of one node. */
@@ -89,6 +93,7 @@ export class NodeHost implements RaftHost {
   readonly #certificates: (() => HostFigures["certificates"]) | undefined;
   readonly #store: NodeStore;
   readonly #host: LogHost;
+  readonly #machine: MachineWatch;
   readonly #logger: Logger;
   #group: ClusterGroup | null = null;
   #stopping: Promise<void> | null = null;
@@ -108,8 +113,17 @@ export class NodeHost implements RaftHost {
       send: cluster?.send,
       flushSent: () => options.cluster?.transport.flush(),
       sendSnapshot: cluster?.sendSnapshot,
+      referenceMs: cluster?.referenceMs,
     });
     const { replica } = this;
+    this.#machine = new MachineWatch({
+      ...options,
+      diskStallMs: checkTiming(options.timing).diskStallMs,
+      writes: () => this.#host.writes,
+      referenceMs: cluster?.referenceMs,
+      machineTimeNow: () => replica.machineTimeNow(),
+      onCheck: (figures) => cluster?.machineChecked(figures),
+    });
     this.log = options.tapLog?.(replica) ?? replica;
     this.admin =
       cluster ?? aloneAdmin(store, () => this.#leads(), options.labels?.slice(0, LABELS_MAX));
@@ -187,6 +201,7 @@ export class NodeHost implements RaftHost {
   start(group: ClusterGroup): Promise<void> {
     this.#group = group;
     this.cluster?.start({ host: this.#host, group });
+    this.#machine.checks.start();
     return Promise.resolve();
   }
 
@@ -215,6 +230,7 @@ export class NodeHost implements RaftHost {
     return Promise.resolve({
       ...this.#host.figures(ONLY_GROUP),
       certificates: this.#certificates?.(),
+      machine: this.#machine.figures,
     });
   }
 
@@ -236,6 +252,7 @@ export class NodeHost implements RaftHost {
   }
 
   abandon(): void {
+    this.#machine.checks.stop();
     this.cluster?.close().catch((error: unknown) => {
       this.#logger.debug({ err: error }, "an abandoned node did not stop cleanly");
     });
@@ -247,6 +264,7 @@ export class NodeHost implements RaftHost {
   }
 
   async #stop(): Promise<void> {
+    this.#machine.checks.stop();
     await this.cluster?.close();
     await this.#host.close();
   }

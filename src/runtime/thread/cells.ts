@@ -18,6 +18,8 @@ const CELLS = 5;
 const CELL_BYTES = 8;
 /** Cells hold whole microseconds. */
 const PER_MS = 1000;
+/** Less than any correction of the log clock, and more than its jitter, in ms. */
+const CORRECTION_MIN_MS = 30_000;
 const FOREVER = 2n ** 62n;
 
 /** Returns a monotonic clock in ms. In Node.js it is the same in all threads; in Bun and Deno it starts with the thread (see `alignClock`). */
@@ -61,10 +63,11 @@ export class ThreadCells {
     else this.#put(LEASE, leaseLeftMs < 0 ? 0 : now + leaseLeftMs);
   }
 
-  /** The log clock in whole ms; never runs backwards. */
+  /** The log clock in whole ms. It runs backwards only when the log clock is corrected. */
   machineTimeNow(): number {
     const reading = Math.floor(this.#now() + this.#get(CLOCK));
-    if (reading > this.#machineTime) this.#machineTime = reading;
+    const isCorrected = reading < this.#machineTime - CORRECTION_MIN_MS;
+    if (reading > this.#machineTime || isCorrected) this.#machineTime = reading;
     return this.#machineTime;
   }
 

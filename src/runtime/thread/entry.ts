@@ -1,7 +1,6 @@
 /** Entry point of the Raft host's thread. Everything that it needs comes in `workerData`; see host-thread.ts. */
 import { parentPort, workerData } from "node:worker_threads";
 import { KnownCandidates } from "../../cluster/discovery/discoveries.ts";
-import { HostWatch } from "../../cluster/host-watch.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
 import { LevelBackend } from "../../storage/level-backend.ts";
@@ -97,24 +96,10 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
     isGathered: true,
     openRunQueue,
     onTime: () => server?.refresh(),
+    mainThread: { unresponsiveForMs: () => cells.unresponsiveForMs(), timeoutMs: data.watchdogMs },
   });
   if (host.encryption !== null) channel.post("keyUsage", host.encryption.usage);
-  const watch = new HostWatch({
-    unresponsiveForMs: () => cells.unresponsiveForMs(),
-    timeoutMs: data.watchdogMs,
-    replica: host.replica,
-    mayLead: (replicaId) => group.members().members.some((one) => one.replicaId === replicaId),
-    scheduler: systemScheduler,
-    logger,
-  });
-  server = new ThreadServer({
-    host,
-    group,
-    channel,
-    cells,
-    scheduler: systemScheduler,
-    watch: cluster === null ? null : watch,
-  });
+  server = new ThreadServer({ host, group, channel, cells, scheduler: systemScheduler });
   server.refresh();
   return server.opened();
 }

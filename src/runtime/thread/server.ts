@@ -6,7 +6,6 @@
  */
 
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
-import type { HostWatch } from "../../cluster/host-watch.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { LogEvent, LogSink } from "../../model/state/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
@@ -32,8 +31,6 @@ interface ThreadServerOptions {
   readonly channel: ThreadChannel<ToMain, ToHost>;
   readonly cells: ThreadCells;
   readonly scheduler: Scheduler;
-  /** Null on a standalone node, where no other node could take over. */
-  readonly watch: HostWatch | null;
 }
 
 /** Minimum time between two deliveries of commits to a follower that serves no calls, in ms. */
@@ -169,13 +166,12 @@ export class ThreadServer implements LogSink {
   }
 
   #makeCalls(): Omit<CallHandlers<ToHost>, "alignClock" | "open"> {
-    const { host, group, watch } = this.#options;
+    const { host, group } = this.#options;
     const { admin, log } = host;
     return {
       start: async (view) => {
         group.updateMirror(view);
         await host.start(group);
-        watch?.start();
         return this.#mirror.start();
       },
       setKeys: async (keys) => {
@@ -219,7 +215,6 @@ export class ThreadServer implements LogSink {
         return null;
       },
       stop: async () => {
-        watch?.stop();
         this.#mirror.stop();
         await host.stop();
         this.#isStopped = true;

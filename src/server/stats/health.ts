@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import { listRequest } from "../../api/list-request.ts";
 import type { HealthAnswer, HealthCheck } from "../../http/answers.ts";
+import { DISK_STALL_MS } from "../../replica/options.ts";
 import { brokenLinksText, databaseText, HELD_TEXT, hasMajority } from "../../view/cluster.ts";
 import type { ServedNode } from "../base/served-node.ts";
 
@@ -37,6 +38,8 @@ export class Health {
   readonly #openedAt = Date.now();
   /** Since when no leader is known; null while one is. */
   #leaderlessAt: number | null;
+  /** Since when the disk counts as stalled, or will if the host does not answer. */
+  #stalledAt = Infinity;
   readonly #stopListening: () => void;
 
   constructor(node: ServedNode) {
@@ -60,10 +63,11 @@ export class Health {
       // A leader is never behind: if it is slow, no other node would serve calls better.
       const { leads } = this.#node.core.group;
       if (leads) this.#behindAt = null;
-      if (!this.#hasCaughtUp || this.#isBehind()) await this.#catchUp();
+      if (!this.#hasCaughtUp || this.#isBehind()) await briefly(this.#readAgain());
       // A later probe sees the result, so an election delays no answer.
       else if (!leads) this.#catchingUp ??= this.#readOnce();
     }
+    if (lifecycle === "open") await briefly(this.#askDisk());
     const checks = { node: this.#nodeCheck(), state: this.#stateCheck(), leader: this.#leader() };
     const ready = Object.values(checks).every(({ ok }) => ok);
     return { ready, ...(this.#isHeld() && { held: true }), checks };
@@ -81,6 +85,10 @@ export class Health {
 
   #nodeCheck(): HealthCheck {
     const { lifecycle } = this.#node.core;
+    if (lifecycle === "open" && this.#stalledAt <= Date.now()) {
+      const say = "The node's disk has stalled: check its volume";
+      return { ok: false, since: timeText(this.#stalledAt), say };
+    }
     const texts = {
       open: this.#isHeld() ? HELD_TEXT : "The node accepts calls",
       closing: "The node is closing: send calls to another node",
@@ -166,15 +174,23 @@ export class Health {
     await this.#catchingUp;
   }
 
-  /** Waits for a read, for at most `CATCHING_UP_MS`. */
-  async #catchUp(): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, CATCHING_UP_MS);
-    });
-    await Promise.race([this.#readAgain(), late]);
-    clearTimeout(timer);
+  /** A host that is blocked in a synchronous write does not answer. */
+  async #askDisk(): Promise<void> {
+    this.#stalledAt = Math.min(this.#stalledAt, Date.now() + DISK_STALL_MS);
+    const figures = await this.#node.core.hostFigures().catch(() => null);
+    const isStalled = figures?.machine?.isDiskStalled === true;
+    this.#stalledAt = isStalled ? Math.min(this.#stalledAt, Date.now()) : Infinity;
   }
+}
+
+/** Waits for at most `CATCHING_UP_MS`. */
+async function briefly(work: Promise<void>): Promise<void> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<void>((resolve) => {
+    timer = setTimeout(resolve, CATCHING_UP_MS);
+  });
+  await Promise.race([work, late]);
+  clearTimeout(timer);
 }
 
 function timeText(ms: number): string {

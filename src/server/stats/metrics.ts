@@ -310,6 +310,8 @@ function causeMetric(node: ServedNode, causes: Causes): Metric {
   });
 }
 
+const DISK_WAIT_MS = 3000;
+
 function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
   const { times } = group;
   return [
@@ -331,12 +333,27 @@ function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
       "Duration of log writes to disk",
       async () => (await figures()).flushes,
     ),
+    gauge("disk_stalled", "1 while writes to this node's disk take 10 s or more", async () =>
+      one((await figures()).machine?.isDiskStalled ?? false),
+    ),
+    gauge(
+      "clock_ahead_seconds",
+      "Lead of this node's clock over the cluster's, if over 60",
+      async () => one(((await figures()).machine?.clockAheadMs ?? 0) / 1000),
+    ),
+    gauge("log_ahead_seconds", "Lead of the log's time over the clock, if over 60", async () =>
+      one(((await figures()).machine?.logAheadMs ?? 0) / 1000),
+    ),
     gauge("in_flight_bytes", "Bytes of commands in flight to the log", () =>
       one(group.inFlightBytes),
     ),
     gauge("disk_bytes", "Size of the data directory by part", async () => {
       if (dataDir === undefined) return [];
-      const sizes = await diskSizes(dataDir);
+      // A disk that hangs must not hold up the other metrics.
+      const sizes = await Promise.race([
+        diskSizes(dataDir),
+        delay(DISK_WAIT_MS, {}, { ref: false }),
+      ]);
       return Object.entries(sizes).flatMap(([part, value]) =>
         value === null ? [] : [{ labels: { part }, value }],
       );

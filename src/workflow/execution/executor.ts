@@ -443,7 +443,10 @@ export class RunExecutor implements TurnTaker {
   /** Removes the head of the queue and advances the run's time, unless the event records a marker, which may be removed from the code. */
   consume(event: RunEvent, isMarker = false): void {
     this.#queue.take();
-    if (!isMarker || !this.call.rules.answersMarkersFirst) this.#now = event.machineTime;
+    // A restore can set the time of the log back.
+    const isLater = event.machineTime > this.#now;
+    if (isLater && (!isMarker || !this.call.rules.answersMarkersFirst))
+      this.#now = event.machineTime;
     this.#historyBytes = event.historyBytes;
   }
 
