@@ -88,6 +88,8 @@ interface WorkflowGroupOptions {
   readonly saveWaitMs?: number | undefined;
   /** Returns the node id of a replica of this group; null for 0 and for an unknown replica. */
   readonly nodeIdOf: (replicaId: number) => string | null;
+  /** The runtime's `callTimeout`, in ms. @defaultValue 10 s */
+  readonly callTimeoutMs?: number | undefined;
   /** Id of this node. */
   readonly nodeId: string;
   /** Used only to report its size. @defaultValue none */
@@ -473,6 +475,7 @@ export class WorkflowGroup {
       logger: options.logger,
       guard: options.guard ?? noGuard,
       link: options.link ?? null,
+      callTimeoutMs: options.callTimeoutMs,
       isCluster: Boolean(options.stepLink),
       dataDir: options.dataDir,
       commitIndex: options.commitIndex,

@@ -120,7 +120,11 @@ describe("a node that restarts before the others", () => {
       await expect(at.wait(call())).rejects.toMatchObject({ code: "ERR_NO_QUORUM" });
       return Math.round(at.scheduler.now() - since);
     };
-    const calls = [() => startOrder(at, "n1"), () => at.node("n1").listRuns()];
+    const calls = [
+      () => startOrder(at, "n1"),
+      () => at.node("n1").listRuns(),
+      () => at.node("n1").getRun("other").waitForCompletion(),
+    ];
     for (const call of calls) expect(await refusedAfterMs(call)).toBe(10_000);
     await at.wait(at.start("n2"));
     await at.wait(at.node("n1").listRuns());

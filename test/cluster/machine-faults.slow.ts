@@ -25,9 +25,9 @@ async function metric(at: NodeCluster, nodeId: string, name: string): Promise<nu
 }
 
 /** The nodes that have logged this text as a warning, once for each line. */
-function warned(at: NodeCluster, text: string): unknown[] {
+function warned(at: NodeCluster, text: string): string[] {
   const lines = at.lines.filter((line) => line.level === "warn" && line.message.includes(text));
-  return lines.map(({ fields }) => fields["nodeId"]);
+  return lines.map(({ fields }) => String(fields["nodeId"]));
 }
 
 async function nodeCheck(at: NodeCluster, nodeId: string): Promise<unknown> {

@@ -118,6 +118,8 @@ interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly ids: IdSource;
   readonly logger: Logger;
   readonly historyLimits: HistoryLimits;
+  /** How long a wait may take to find the first leader, in ms. @defaultValue 10 s */
+  readonly callTimeoutMs?: number | undefined;
   readonly engine: QueryCallsOptions["engine"] & {
     retry(run: RunName): boolean;
     awaitsStep(run: ActiveRun, key: string): boolean;
@@ -599,8 +601,11 @@ export class GroupCalls implements WorkflowService {
   }
 
   #whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
-    const { applyLoop } = this.#options;
-    const done = this.#untilFirstLeader(call, () => applyLoop.caughtUp()).then(() => {
+    const { applyLoop, callTimeoutMs: timeoutMs = 10_000 } = this.#options;
+    const caughtUp = applyLoop.hasSeenLeader
+      ? applyLoop.caughtUp()
+      : this.#caughtUp({ timeoutMs, abortSignal: undefined });
+    const done = caughtUp.then(() => {
       if (!call.isOver) then();
     });
     // Errors, such as an unreadable row, go to the caller.

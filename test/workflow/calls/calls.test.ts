@@ -109,6 +109,8 @@ describe("reads", () => {
 describe("start calls", () => {
   test("wait for a leader, and fail with NoQuorumError after two election timeouts without one", async () => {
     const node = await Harness.open({ workflows: [answer], lead: false });
+    node.log.ledBy(2);
+    node.log.ledBy(0);
     node.log.noQuorumAfterMs = 480;
     const before = node.scheduler.now();
     expect(await node.wait(call(node))).toBe("ERR_NO_QUORUM");
@@ -122,6 +124,8 @@ describe("start calls", () => {
 
   test("check for a quorum again when a known leader disappears", async () => {
     const node = await Harness.open({ workflows: [answer], lead: false });
+    node.log.ledBy(2);
+    node.log.ledBy(0);
     const starting = call(node);
     await node.advance(100);
     node.log.noQuorumAfterMs = 480;
