@@ -4,6 +4,7 @@
  * parent does.
  */
 import { createHash } from "node:crypto";
+import { open } from "node:fs";
 import { registerPorted, tryPorted } from "./literal-port.mjs";
 import { clockMs, Outside, watchClock } from "./outside.mjs";
 import { routeProcess } from "./routes.mjs";
@@ -158,6 +159,9 @@ async function* inGroups(all) {
 let graphCalls;
 const graphs = () => (graphCalls ??= addGraphs(runtime));
 
+/** @type {import("raftwork/server").RaftworkServer | undefined} */
+let server;
+
 /** @type {import("./protocol.ts").NodeCalls} */
 const calls = {
   graphReport: () => graphs().graphReport(),
@@ -237,6 +241,17 @@ const calls = {
   takeEvents: () => emitted.splice(0),
   senders: async () =>
     (await runtime.broadcastCommand({ command: "sender" })).map(({ result }) => result),
+  async hangDisk(pipe) {
+    // The server's modules cannot be loaded afterwards.
+    await calls.ready();
+    const threads = Number(process.env["UV_THREADPOOL_SIZE"] ?? 4);
+    for (let count = 0; count < threads; count += 1) open(pipe, "r", () => {});
+  },
+  async ready() {
+    const { serve } = await import("raftwork/server");
+    server ??= await serve(runtime, { listen: false, auth: { anonymous: "none" } });
+    return (await server.fetch(new Request("http://127.0.0.1/ready"))).status;
+  },
   leave: () => cluster.leave(),
   remove: (other) => cluster.remove(other),
   usage() {

@@ -35,6 +35,8 @@ export interface ProcessClusterOptions {
   readonly trailingEntries?: number;
   /** What each message between two nodes takes until the switchboard heals, in ms. @defaultValue 0 */
   readonly delayMs?: number;
+  /** Opening waits until all nodes vote. @defaultValue true */
+  readonly waitsForVoters?: boolean;
 }
 
 /** A node's marks, and whoever waits for one. */
@@ -84,7 +86,7 @@ export class ProcessCluster implements AsyncDisposable {
     for (const nodeId of addresses.keys()) cluster.cutOff(nodeId, { type: "open", delayMs });
     try {
       await Promise.all(nodeIds.map((nodeId) => cluster.start(nodeId)));
-      await cluster.whole(nodeIds);
+      if (options.waitsForVoters !== false) await cluster.whole(nodeIds);
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();

@@ -124,6 +124,10 @@ export interface NodeCalls extends GraphCalls {
   takeEvents(): string[];
   /** Broadcasts a command, and returns the sender that each node's handler got. */
   senders(): Promise<unknown[]>;
+  /** Blocks all threads for file operations on a named pipe, so that no write returns. */
+  hangDisk(pipe: string): Promise<void>;
+  /** The status of `/ready`. */
+  ready(): Promise<number>;
   leave(): Promise<void>;
   remove(nodeId: string): Promise<void>;
   usage(): NodeUsage;
