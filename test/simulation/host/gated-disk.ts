@@ -2,9 +2,13 @@
 import type { StorageBackend } from "../../../src/storage/table/key-value-store.ts";
 import type { ProcessScheduler } from "./process-scheduler.ts";
 
+export type DiskPart = "journal" | "keyValue";
+
 /** Who asks. */
 export interface GateOptions {
   readonly process: ProcessScheduler;
+  /** Whether writes to a part of the disk hang. */
+  readonly hangs: (part: DiskPart) => boolean;
   /** A file of the journal is about to be removed, and can be read until this returns. */
   readonly beforeRemoval: (file: number) => void;
   /** The first frame of a file of the journal is durable, and nobody has been told. Never rejects. */
@@ -14,13 +18,14 @@ export interface GateOptions {
 /** The same disk, for a process that can be stopped. */
 export function gated(
   disk: StorageBackend,
-  { process, beforeRemoval, afterTurn }: GateOptions,
+  { process, hangs, beforeRemoval, afterTurn }: GateOptions,
 ): StorageBackend {
   const { keyValue, journal, watermark: witness } = disk;
-  const received = async (written: Promise<void>): Promise<void> => {
+  const received = async (written: Promise<void>, part: DiskPart = "journal"): Promise<void> => {
     try {
       await written;
     } finally {
+      while (hangs(part)) await new Promise<void>((resolve) => process.setTimeout(resolve, 50));
       await process.awake();
     }
   };
@@ -30,7 +35,7 @@ export function gated(
       get: (key) => keyValue.get(key),
       scan: (range, options) => keyValue.scan(range, options),
       snapshot: () => keyValue.snapshot(),
-      write: (batch) => received(keyValue.write(batch)),
+      write: (batch) => received(keyValue.write(batch), "keyValue"),
       close: () => keyValue.close(),
     },
     journal: {

@@ -17,13 +17,14 @@ import { Violation } from "../core/violation.ts";
 import { defineProgram } from "../one-node-program.ts";
 import { groupRecordOf } from "./disk-view.ts";
 import { defineFamily } from "./family.ts";
-import { gated } from "./gated-disk.ts";
+import { type DiskPart, gated } from "./gated-disk.ts";
 import { checkRemoval, checkStart, checkTurn } from "./journal-check.ts";
 import { LogTap } from "./log-tap.ts";
 import { ObservedTransport } from "./observed-transport.ts";
 import type { Outside } from "./outside.ts";
 import { definePlaced } from "./placed.ts";
 import { definePlay } from "./play.ts";
+import { defineProbe } from "./probe.ts";
 import { ProcessCheck, type SharedChecks } from "./process-check.ts";
 import { ProcessScheduler } from "./process-scheduler.ts";
 import { defineQueued } from "./queued.ts";
@@ -86,6 +87,8 @@ export class HostNode {
   hasLeft = false;
   /** Its wall clock is ahead by so much, in ms. */
   skewMs = 0;
+  /** Parts of its disk whose writes do not return. */
+  hung: readonly DiskPart[] = [];
   boot: Boot | null = null;
   boots = 0;
   #disks = 0;
@@ -251,6 +254,7 @@ export class HostNode {
       events,
       backend: gated(await disk.open(), {
         process: boot.scheduler,
+        hangs: (part) => this.hung.includes(part),
         beforeRemoval: (file) => world.check(() => checkRemoval({ disk, name }, file)),
         afterTurn: (file) =>
           checkTurn({ disk, name }, file).catch((error: unknown) => world.failed(error)),
@@ -264,6 +268,7 @@ export class HostNode {
         defineQueued(view),
         definePlaced(view),
         defineStreamed(view),
+        defineProbe(view),
       ],
       logger: world.isVerbose ? traceLogger(world.trace, name) : silentLogger,
       execution: {

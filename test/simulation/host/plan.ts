@@ -7,7 +7,7 @@ import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";
 import { randomFor, type SimRandom } from "../core/random.ts";
 
 /** Classes of faults. Each has its own random numbers, so that one can be left out of a seed. */
-export const FAULTS = [
+const MIXED_FAULTS = [
   "loss",
   "duplication",
   "partition",
@@ -27,6 +27,11 @@ export const FAULTS = [
   "transfer",
   "clock", // moves wall clocks by up to 3 s, in either direction
 ] as const;
+
+/** Faults that strike alone; see bad-days.ts. */
+const SINGLE_FAULTS = ["firstDeath", "hungDisk", "clockJump", "plannedStop"] as const;
+
+export const FAULTS = [...MIXED_FAULTS, ...SINGLE_FAULTS] as const;
 
 export type Fault = (typeof FAULTS)[number];
 
@@ -60,6 +65,8 @@ export interface HostPlan {
   readonly voters: { readonly votersMax?: number; readonly replaceVoterAfterMs?: number };
   /** How long the part with faults takes, in virtual ms. */
   readonly faultyMs: number;
+  /** Faults strike while the cluster is founded too. Otherwise they start afterwards, with the clients. */
+  readonly isFaultyEarly: boolean;
   /** Virtual ms between two faults of a class, on average. */
   readonly faultMeanMs: number;
   /** The workflows' state waits for `idleFlushMs`, too. */
@@ -102,6 +109,10 @@ export interface PlanOptions {
 
 const CALM_RATIO = 0.08;
 const FAULT_RATIO = 0.4;
+const SINGLE_FAULT_RATIO = 0.15;
+const EARLY_RATIO = 0.3;
+/** Longer than any write of a slow disk. */
+const DISK_STALL_MS = 1500;
 /** How often a node runs with the timing and limits of the product. */
 const PRODUCT_RATIO = 0.3;
 
@@ -109,6 +120,10 @@ const PRODUCT_RATIO = 0.3;
 export function planOf({ seed, without = [], hasLearners = false }: PlanOptions): HostPlan {
   const random = randomFor(seed, "plan");
   const faults = drawFaults(random, without);
+  for (const fault of SINGLE_FAULTS) {
+    if (randomFor(seed, fault).chance(SINGLE_FAULT_RATIO) && !without.includes(fault))
+      faults.add(fault);
+  }
   const isProduct = random.chance(PRODUCT_RATIO);
   const delayMinMs = random.pick([0.05, 0.05, 0.5]);
   return {
@@ -121,7 +136,8 @@ export function planOf({ seed, without = [], hasLearners = false }: PlanOptions)
     spares: random.between(1, 2),
     faultyMs: random.pick([600, 1200, 2500]),
     faultMeanMs: random.pick([80, 250, 600]),
-    timing: drawTiming(random, isProduct),
+    isFaultyEarly: randomFor(seed, "early").chance(EARLY_RATIO),
+    timing: { ...drawTiming(random, isProduct), diskStallMs: DISK_STALL_MS },
     limits: drawLimits(random, isProduct),
     trailingEntries: random.pick([0, 1, 2, 4, 20, 10_000]),
     snapshotWindowBytes: random.pick([1024, 1024, 4 * 1024 * 1024]),
@@ -150,10 +166,10 @@ export function planOf({ seed, without = [], hasLearners = false }: PlanOptions)
   };
 }
 
-function drawFaults(random: SimRandom, without: readonly Fault[]): ReadonlySet<Fault> {
+function drawFaults(random: SimRandom, without: readonly Fault[]): Set<Fault> {
   const isCalm = random.chance(CALM_RATIO);
   const chosen = new Set<Fault>();
-  for (const fault of FAULTS) {
+  for (const fault of MIXED_FAULTS) {
     // Drawn for each, so that leaving one out changes nothing else.
     const isDrawn = random.chance(FAULT_RATIO);
     if (isDrawn && !isCalm && !without.includes(fault)) chosen.add(fault);

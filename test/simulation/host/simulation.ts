@@ -3,10 +3,11 @@
  * with disks that lose unsynced writes, a network that loses, delays and partitions, and clients that call any node. Faults come first;
  * then everything heals, and every run must end with the same result on every node.
  */
+import { BadDays, PROGRESS_MS } from "./bad-days.ts";
 import { Clients } from "./clients.ts";
 import { Faults } from "./faults.ts";
 import { HostCluster } from "./host-cluster.ts";
-import type { HostNode } from "./host-node.ts";
+import type { Boot, HostNode } from "./host-node.ts";
 import { Outside } from "./outside.ts";
 import { type HostPlan, type PlanOptions, planOf } from "./plan.ts";
 import { World } from "./world.ts";
@@ -33,6 +34,8 @@ const HEAL_MS = 120_000;
 const ORDER_MS = 30_000;
 /** A node that has not found its cluster by then is started again, with the addresses of that time. */
 const OPEN_MS = 10_000;
+/** Virtual time by which faults are prolonged while they keep a cluster from being founded. */
+const FOUNDING_MS = 3000;
 const CALLBACKS_MAX = 3_000_000;
 
 export class HostSimulation {
@@ -41,6 +44,9 @@ export class HostSimulation {
   readonly #outside: Outside;
   readonly #cluster: HostCluster;
   readonly #clients: Clients;
+  readonly #badDays: BadDays;
+  /** When each process was last seen to know a leader, in virtual ms. */
+  readonly #ledAt = new WeakMap<Boot, number>();
 
   constructor(options: PlanOptions) {
     this.plan = planOf(options);
@@ -48,6 +54,7 @@ export class HostSimulation {
     this.#outside = new Outside(this.world);
     this.#cluster = new HostCluster(this.world, this.#outside);
     this.#clients = new Clients(this.world, () => this.#cluster.wanted);
+    this.#badDays = new BadDays(this.world, this.#cluster);
   }
 
   /** @throws {Violation} and whatever the code under test threw. */
@@ -55,8 +62,12 @@ export class HostSimulation {
     const { world } = this;
     const { scheduler, trace, oracle } = world;
     for (const node of this.#cluster.all) node.start();
+    await this.#badDay("firstDeath");
+    if (!this.plan.isFaultyEarly) await this.#until(() => this.#isFounded(), ORDER_MS);
     const clients = this.#watch(this.#clients.work());
     new Faults(world, this.#cluster).begin();
+    // No call is accepted before, so the faults would meet no run.
+    await this.#until(() => this.#isFounded(), FOUNDING_MS);
     await this.#until(() => false, this.plan.faultyMs);
     this.#heal();
     await this.#expect(
@@ -78,6 +89,8 @@ export class HostSimulation {
       () => this.#apart(),
     );
     await this.#compareEndings();
+    for (const fault of ["plannedStop", "clockJump", "hungDisk"] as const)
+      await this.#badDay(fault);
     this.#cluster.expectOneCluster();
     await this.#expect(
       "no node keeps anything of a step that is over",
@@ -99,6 +112,18 @@ export class HostSimulation {
       terms: this.#cluster.leaders.size,
       virtualMs: Math.round(scheduler.now()),
     };
+  }
+
+  #isFounded(): boolean {
+    const { members, awaited } = this.world.oracle.members();
+    return members.length > 0 && awaited === undefined;
+  }
+
+  async #badDay(fault: Exclude<keyof BadDays, "hasSpare">): Promise<void> {
+    if (!this.plan.faults.has(fault) || !this.#badDays.hasSpare) return;
+    const day = this.#watch(this.#badDays[fault]());
+    const found = (): string => `after ${fault}: ${this.#apart()}`;
+    await this.#expect("a healthy majority makes progress", PROGRESS_MS, () => day.isDone, found);
   }
 
   /** Nothing goes wrong from now on. */
@@ -124,7 +149,8 @@ export class HostSimulation {
     for (const node of this.#cluster.running) {
       const { boot } = node;
       const knowsLeader = boot?.opened !== null && (boot?.replica?.status()?.leader ?? 0) !== 0;
-      const since = Math.max(boot?.startedAt ?? 0, healedAt);
+      if (boot !== null && knowsLeader) this.#ledAt.set(boot, scheduler.now());
+      const since = Math.max((boot && this.#ledAt.get(boot)) ?? boot?.startedAt ?? 0, healedAt);
       // Those whom it knew may all have moved while it did: then only its next start, with addresses of now, can help.
       const isLost = boot !== null && !knowsLeader && scheduler.now() - since > OPEN_MS;
       if (isLost) node.kill("it finds no cluster");

@@ -12,6 +12,25 @@ function hostPatch(name: string, story: string, patch: Mutant["patches"][number]
 }
 
 export const HOST_MUTANTS: readonly Mutant[] = [
+  hostPatch("host: bad day, one voter acknowledges", "calls do not wait for the founding nodes", {
+    file: "src/workflow/apply/apply-loop.ts",
+    original: "    return !this.#isFounded;",
+    replacement: "    return false;",
+  }),
+  hostPatch("host: bad day, a hung leader stays", "a stalled disk is no reason to hand over", {
+    file: "src/cluster/host-watch.ts",
+    original: "this.#stalledChecks = isStalled ? this.#stalledChecks + 1 : 0;",
+    replacement: "this.#stalledChecks = 0;",
+  }),
+  hostPatch(
+    "host: bad day, any clock is followed",
+    "the log clock jumps to a clock that is far ahead",
+    {
+      file: "src/replica/log-clock.ts",
+      original: "behind = trustedWallMs(this.#options) - this.#reading;",
+      replacement: "behind += 0;",
+    },
+  ),
   hostPatch(
     "host: acknowledged before synced",
     "a follower's acknowledgement overtakes its write",
