@@ -62,6 +62,7 @@ export {
 /** Descriptions and listings of runs and schedules. */
 export type {
   ForkedRun,
+  GraphWait,
   HistoryEvent,
   JsonObject,
   LookCounts,
@@ -110,6 +111,7 @@ export type {
   GraphRegistry,
   GraphRun,
   GraphRunNode,
+  GraphSnapshot,
   GraphStart,
   GraphStatus,
   NamedGraphNode,

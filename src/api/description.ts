@@ -27,6 +27,7 @@ export type RunStatus =
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
  * - `retrying`: a step has failed three or more times and is being retried.
+ * - `deadLetter`: it is a graph with a dead letter.
  * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended; or it is the run of a schedule that
  *   cannot start its runs.
  * - `compensation`: it has ended and owes a compensation, and `failed` does not apply.
@@ -40,6 +41,7 @@ export type LookReason =
   | "blocked"
   | "paused"
   | "retrying"
+  | "deadLetter"
   | "schedule";
 
 /** One row of a listing. Times are machine time, in ms since 1970. */
@@ -69,6 +71,8 @@ export interface RunSummary {
   readonly rootCause: string | null;
   /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
+  /** Number of a graph's dead letters, and the node of the first. Absent if there are none. */
+  readonly deadLetters?: { readonly count: number; readonly nodeName: string } | undefined;
   readonly startedAt: number;
   /** Time at which the run ended; null while it is open. */
   readonly closedAt: number | null;
@@ -129,6 +133,30 @@ export interface PendingOperation {
   readonly lastError: string | null;
   /** Why a step that is due has not started. Only `describe()` has it, and only if the leader answers. Absent in a paused run. */
   readonly waitingFor?: StepWait | undefined;
+}
+
+/** The executions of a graph node that wait for the same reason. */
+export interface GraphWait {
+  readonly nodeName: string;
+  /** `delay`, `canStart`, `concurrency` or `join`; in a `flow` node the kind of its operation, such as `signal`. Over HTTP also `queue`. */
+  readonly waitsFor: string;
+  /** The nodes that a join lacks, or the names of the operations; at most 10. */
+  readonly names: readonly string[];
+  /** Number of executions, or of operations. */
+  readonly count: number;
+  /** Machine time in ms at which the first delay ends; null for other reasons. */
+  readonly until: number | null;
+}
+
+/** A dead letter of a graph, in brief. */
+export interface DeadLetter {
+  /** Node name and a counter, such as `ocr#3`. */
+  readonly id: string;
+  readonly nodeName: string;
+  /** Start of its config as JSON; "" if it has none or values are hidden. */
+  readonly config: string;
+  /** Start of the error's message. */
+  readonly lastError: string;
 }
 
 /** A run that was forked from another one. */

@@ -2,7 +2,7 @@
 import type { Duration } from "../util/duration.ts";
 import type { StepContext, StepOptions } from "./context.ts";
 import type { FailureWorkflow, WorkflowDefinition } from "./definition.ts";
-import type { HistoryEvent, RunStatus } from "./description.ts";
+import type { GraphWait, HistoryEvent, RunStatus } from "./description.ts";
 import type { NameIn, None, Queries, Signals, Updates } from "./messages.ts";
 import type { Queue } from "./queue.ts";
 import type { CallOptions, StartOptions, WorkflowRun } from "./run.ts";
@@ -312,6 +312,8 @@ export interface GraphStatus<State> {
   readonly executing: readonly string[];
   /** Nodes that wait for a delay, for capacity or for `canStart`; at most 100. */
   readonly waiting: readonly GraphItem[];
+  /** Why nodes wait, including joins and `flow` nodes; at most 100. */
+  readonly waits: readonly GraphWait[];
   /** Permanently failed nodes with their errors, including dead letters; at most 100. */
   readonly failed: readonly GraphItem[];
   /** Nodes that were running or waiting when the run was cancelled or ended; at most 100. */
@@ -326,6 +328,13 @@ export interface GraphStatus<State> {
   };
   /** The newest conflicts, at most 20. */
   readonly conflicts: readonly GraphConflict[];
+}
+
+/** The state of a graph after an execution. */
+export interface GraphSnapshot<State> {
+  readonly state: State;
+  /** Paths of the keys that the execution changed, such as `["texts", "3"]`; at most 100. */
+  readonly changed: ReadonlyArray<readonly string[]>;
 }
 
 /** A named graph node, to be registered individually. */
@@ -385,6 +394,11 @@ export interface GraphRun<State>
    * has ended.
    */
   getStatus(): Promise<GraphStatus<State>>;
+  /**
+   * Returns the state after an execution in `executed`, such as `ocr#3`, and what that changed. An earlier state costs a replay of the run.
+   * @throws {QueryFailedError} if there is no such execution.
+   */
+  getState(options?: { readonly after?: string | undefined }): Promise<GraphSnapshot<State>>;
   /** Returns a Mermaid diagram of the execution so far: nodes, transitions and their counts. GitHub and many editors render it. */
   describe(options: { readonly format: "mermaid" }): Promise<string>;
   /**

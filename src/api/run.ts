@@ -325,7 +325,7 @@ export interface WorkflowRun<
    */
   resume(options?: CallOptions): Promise<void>;
   /**
-   * Immediately retries steps that are waiting for a retry, including those that paused the run (`whenExhausted`). If the run is blocked
+   * Immediately retries steps that are waiting for a retry, including those that paused the run (`whenExhausted`), and a graph's dead letters. If the run is blocked
    * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
    * other runs, or for a run paused with `pause`.
    * @throws {ForkMismatchError} if the run is a blocked fork, and the replay blocks it again.

@@ -1,4 +1,4 @@
-/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `dismiss`, `delete`, `fork` and `rerun`: commands that change runs. */
+/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `discard`, `dismiss`, `delete`, `fork` and `rerun`. */
 import type { ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
 import type { ForkPreviewAnswer } from "../view/fork-preview.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -20,7 +20,9 @@ import { oneLine } from "./table.ts";
 export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly reason?: string | undefined;
-  /** Only for `fork`, `retry`, `dismiss` and `delete`, instead of workflow ids. */
+  /** Only for `retry` and `discard`. */
+  readonly node?: string | undefined;
+  /** Only for `fork`, `retry`, `discard`, `dismiss` and `delete`, instead of workflow ids. */
   readonly cause?: string | undefined;
   /** A choice for `fork`, a switch for `delete`. */
   readonly children?: ForkRunRequest["children"] | true;
@@ -45,6 +47,7 @@ const DONE = {
   pause: "paused",
   resume: "resumed",
   retry: "retry requested",
+  discard: "discarded",
   dismiss: "dismissed",
   delete: "deleted",
 } as const;
@@ -58,19 +61,34 @@ export async function change(
   workflowIds: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
-  if (what === "retry" || what === "dismiss" || what === "delete") {
+  if (what === "retry" || what === "discard" || what === "dismiss" || what === "delete") {
     const cause = causeOf(workflowIds, flags);
     if (cause !== undefined) return repairCause(what, { ...flags, cause, children: undefined });
   }
-  const { run, reason, children, json, quiet } = flags;
-  const body = { reason, children };
+  const { run, reason, children, node, json, quiet } = flags;
+  const body = { reason, children, node };
   await forEach(workflowIds, flags, async (client, workflowId) => {
     if (what === "dismiss") await checkFailed(client, workflowId, run);
+    const isOfRun = what === "retry" && node === undefined && !json && !quiet;
+    const before = isOfRun
+      ? await client.request<RunAnswer>(runPath(workflowId), { query: { run } })
+      : null;
     await client.request(runPath(workflowId, what), { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (quiet) writeIds([workflowId], false);
-    else writeLines([`${oneLine(workflowId)}  ${DONE[what]}`]);
+    else
+      writeLines([`${oneLine(workflowId)}  ${before === null ? DONE[what] : retryText(before)}`]);
   });
+}
+
+/** Says what a retry does to a run. */
+function retryText(run: RunAnswer): string {
+  const count = Math.max(run.deadLetters?.count ?? 0, run.graph?.deadLetters.length ?? 0);
+  if (count > 0) return `retrying ${count === 1 ? "1 dead letter" : `${count} dead letters`}`;
+  const hasFailed =
+    run.waitingFor !== "paused" && run.pendingOperations.some(({ attempt }) => attempt > 0);
+  const isStuck = hasFailed || run.waitingFor === "blocked" || run.needsLook === "paused";
+  return isStuck ? DONE.retry : "nothing to retry";
 }
 
 /** @throws {CommandError} for a run that has ended in a way that a dismissal does not change. */

@@ -168,6 +168,7 @@ function addReads(raftwork: Command): void {
   )
     .addOption(consistencyOption())
     .option("--no-timeline", "omit the timeline")
+    .option("--after <node>", "show a graph's state after an execution, such as ocr#3, or an event")
     .option("--watch", "refresh every second")
     .action(async (id: string, flags: DescribeFlags) => {
       const { describe } = await import("./describe.ts");
@@ -293,7 +294,8 @@ const CHANGES: ReadonlyArray<readonly [Change, string]> = [
   ["terminate", "terminate runs immediately, without cleanup"],
   ["pause", "pause runs"],
   ["resume", "resume paused runs"],
-  ["retry", "immediately retry blocked runs, and steps that wait for their next attempt"],
+  ["retry", "immediately retry blocked runs, dead letters, and steps between two attempts"],
+  ["discard", "discard the dead letters of graphs"],
   ["dismiss", "mark failed runs as needing no attention, and keep them"],
   ["delete", "delete ended runs; without --run, all runs of each id"],
 ];
@@ -305,7 +307,8 @@ function causeOption(description: string): Option {
 
 function addChanges(raftwork: Command): void {
   for (const [what, description] of CHANGES) {
-    const takesCause = what === "retry" || what === "dismiss" || what === "delete";
+    const takesNode = what === "retry" || what === "discard";
+    const takesCause = takesNode || what === "dismiss" || what === "delete";
     const ids = takesCause ? "[id...]" : "<id...>";
     const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
     if (takesCause) command.addOption(causeOption(`${what} all runs of a cause`));
@@ -313,7 +316,11 @@ function addChanges(raftwork: Command): void {
       const children = new Option("--children", "delete their children too, at any depth");
       command.addOption(children.conflicts("cause"));
       command.option("-y, --yes", "with --cause, do not ask for confirmation");
-    } else if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
+    } else if (takesNode) {
+      command.addOption(
+        new Option("--node <id>", "only this dead letter, such as ocr#3").conflicts("cause"),
+      );
+    } else if (what !== "resume") command.option("--reason <text>", "why");
     command
       .option("-q, --quiet", "print ids only")
       .action(async (ids: readonly string[], flags: ChangeFlags) => {

@@ -1,10 +1,12 @@
 /** `raftwork describe`: prints the status of a run, its timeline, its children and its variables. */
-import type { HistoryEventAnswer, RunAnswer } from "../http/answers.ts";
+import type { GraphSnapshot } from "../api/graph.ts";
+import type { HistoryEventAnswer, MessageAnswer, RunAnswer } from "../http/answers.ts";
+import { GRAPH_QUERIES } from "../model/base/names.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";
 import { runningSteps } from "../view/running-steps.ts";
-import { briefOf, forkTexts, owedTexts, summarizeStatus } from "../view/status.ts";
+import { briefOf, forkTexts, graphWaitText, owedTexts, summarizeStatus } from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -17,6 +19,7 @@ import { cutText, oneLine, stringWidth, tableLines } from "./table.ts";
 export interface DescribeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly timeline: boolean;
+  readonly after?: string | undefined;
 }
 
 /** Describes a run. @throws {CommandError} */
@@ -29,19 +32,39 @@ export async function describe(workflowId: string, flags: DescribeFlags): Promis
     const run = await client.request<RunAnswer>(runPath(workflowId), {
       query: { run: flags.run, shape: flags.json ? undefined : "true" },
     });
-    if (flags.json) return { lines: jsonLines([run]) };
-    if (!flags.timeline) return { lines: [...headLines(run, screen), ...valueLines(run, screen)] };
+    const snapshot = await snapshotOf(client, run, flags.after);
+    if (flags.json) return { lines: jsonLines([{ ...run, ...snapshot }]) };
+    const values = valueLines(run, snapshot, screen);
+    if (!flags.timeline) return { lines: [...headLines(run, screen), ...values] };
     // With `--watch`, a new run may have taken over the id.
     if (run.runNumber !== shown) events.length = 0;
     shown = run.runNumber;
     const query = { run: run.runNumber, from: events.length };
     const newEvents = client.lines<HistoryEventAnswer>(runPath(workflowId, "history"), query);
     for await (const event of newEvents) events.push(event);
-    return {
-      lines: [...headLines(run, screen), ...drawn(run, events, screen), ...valueLines(run, screen)],
-    };
+    return { lines: [...headLines(run, screen), ...drawn(run, events, screen), ...values] };
   };
   await screen.show(frame, flags.watch);
+}
+
+type Snapshot = Partial<GraphSnapshot<unknown>> | undefined;
+
+/** Reads the state of a graph. Unless `after` asks for it, a state that cannot be read is left out. */
+async function snapshotOf(client: ApiClient, run: RunAnswer, after?: string): Promise<Snapshot> {
+  if (after === undefined && (!run.isGraph || run.areValuesHidden)) return undefined;
+  const body = { input: /^\d+$/.test(after ?? "") ? Number(after) : after };
+  const path = runPath(run.workflowId, "queries", GRAPH_QUERIES.state);
+  try {
+    const { value } = await client.request<MessageAnswer>(path, {
+      query: { run: run.runNumber },
+      body,
+    });
+    const snapshot = value as Snapshot;
+    return after === undefined ? { state: snapshot?.state } : snapshot;
+  } catch (error) {
+    if (after === undefined) return undefined;
+    throw error;
+  }
 }
 
 function headLines(run: RunAnswer, screen: Screen): string[] {
@@ -73,6 +96,12 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
   lines.push(...[...forkTexts(run), ...owedTexts(run)].map((text) => `  ${text}`));
   for (const { text, heartbeat } of runningSteps(run.pendingOperations, asOf.time)) {
     lines.push(`  ${text}`, ...(heartbeat === null ? [] : [`    ${heartbeat}`]));
+  }
+  for (const { id, config, lastError } of run.graph?.deadLetters ?? [])
+    lines.push(`  Dead letter ${`${id} ${config}`.trim()}: ${lastError}`);
+  for (const wait of run.graph?.waits ?? []) {
+    const count = wait.count > 1 ? ` (${wait.count})` : "";
+    lines.push(`  ${wait.nodeName}${count} ${graphWaitText(wait, asOf.time)}`);
   }
   for (const { id, toolName, input } of approvals) {
     lines.push(`  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`);
@@ -106,8 +135,10 @@ function drawn(run: RunAnswer, events: readonly HistoryEventAnswer[], screen: Sc
   return lines.length === 0 ? [] : ["", ...lines];
 }
 
-function valueLines(run: RunAnswer, screen: Screen): string[] {
+function valueLines(run: RunAnswer, snapshot: Snapshot, screen: Screen): string[] {
+  const { state = {}, changed = [] } = snapshot ?? {};
   const parts = [
+    ["STATE", typeof state === "object" && state !== null ? state : { state }],
     ["VARIABLE", run.variables],
     ["ATTRIBUTE", run.attributes],
     ["MEMO", run.memo],
@@ -120,6 +151,8 @@ function valueLines(run: RunAnswer, screen: Screen): string[] {
       ? []
       : ["", ...tableLines([{ name }, { name: "VALUE" }], rows, screen)];
   });
+  if (changed.length > 0)
+    lines.unshift("", oneLine(`Changed: ${changed.map((path) => path.join(".")).join(", ")}`));
   lines.unshift(...childLines(run, screen));
   const hidden = "This server shows values to admins only.";
   return run.areValuesHidden ? [...lines, "", cutText(hidden, screen.width ?? 80)] : lines;

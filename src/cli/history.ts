@@ -74,7 +74,8 @@ class Printer {
 
   #rowOf(event: HistoryEventAnswer): Cell[] {
     const error = errorOfEvent(event);
-    const value = event.value === undefined ? "" : JSON.stringify(event.value);
+    const { value: shown } = event.given ?? event;
+    const value = shown === undefined ? "" : JSON.stringify(shown);
     return [
       `${event.index}`,
       `+${lengthText(event.time - this.#startedAt)}`,

@@ -1,10 +1,13 @@
 /** `connect()` gives a process that is no member of a cluster the calls of a node, over the HTTP API. */
 
 import type { WorkflowClient } from "../api/client.ts";
+import type { GraphRegistry } from "../api/graph.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
+import type { WorkflowRun } from "../api/run.ts";
 import { checkCallTimeout, type NewestWorkflow } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { graphRunOf } from "../graph/graph-run.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { RunClient, type RunClientOptions } from "../runtime/run-client.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
@@ -29,6 +32,8 @@ export interface ConnectOptions {
 
 /** The calls of a node, in a process that is no member of the cluster. */
 export interface RemoteClient extends WorkflowClient, AsyncDisposable {
+  /** Handles on graph runs. */
+  readonly graph: Pick<GraphRegistry, "getRun">;
   /** Rejects the calls and waits in progress, and all later ones, with RuntimeClosedError. Runs are not affected. Idempotent. */
   close(): Promise<void>;
 }
@@ -51,6 +56,9 @@ export function connect(options: ConnectOptions): RemoteClient {
 
 /** The implementation of RemoteClient. Tests give it virtual time. */
 export class HttpClient extends RunClient implements RemoteClient {
+  readonly graph: RemoteClient["graph"] = {
+    getRun: <State>(id: string) => graphRunOf(this.getRun(id) as WorkflowRun<State>),
+  };
   readonly #sender: Sender;
   readonly #service: RemoteService;
 

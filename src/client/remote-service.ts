@@ -353,8 +353,8 @@ export class RemoteService implements api.WorkflowService {
 
   async countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
     const counts: LookCounts = await this.#read({ parts: ["needs-look"] }, bounds);
-    // An older node sends no `compensation` or `messages`.
-    return { ...counts, compensation: counts.compensation ?? 0, messages: counts.messages ?? 0 };
+    // An older node does not send these reasons.
+    return Object.assign({ compensation: 0, messages: 0, deadLetter: 0 }, counts);
   }
 
   setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {
@@ -493,7 +493,8 @@ function summaryOf(row: http.RunRow, leaderNodeId: string | null): RunSummary {
   const trouble = { pausedAt, pauseReason, needsLook, rootCause };
   const extent = { startedAt, closedAt, historyLength, historyBytes };
   const dismissed = row.dismissal && { dismissal: row.dismissal };
-  return { ...run, ...trouble, ...dismissed, ...extent, group: GROUP, leaderNodeId };
+  const dead = row.deadLetters && { deadLetters: row.deadLetters };
+  return { ...run, ...trouble, ...dismissed, ...dead, ...extent, group: GROUP, leaderNodeId };
 }
 
 /** Returns the payload of a value. A hidden value must not pass for undefined. @throws {RoleTooLowError} */

@@ -1,10 +1,12 @@
 /** `defineGraph` turns a graph into a workflow definition whose function is the interpreter. */
+
 import { defineWorkflow, type WorkflowOptions, withWarnings } from "../api/definition.ts";
 import type { GraphDeclarations, GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
 import { type None, type Queries, type Signals, signal, type Updates } from "../api/messages.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import { checkSchema, type StandardSchemaV1, withValidated } from "../api/standard-schema.ts";
 import { GRAPH_SIGNALS, GRAPH_VENDOR } from "../model/base/names.ts";
+import { type GraphSchema, givenInput } from "./given-input.ts";
 import { buildPlan, type GraphPlan } from "./graph-plan.ts";
 import { isPlain } from "./graph-state.ts";
 import { Interpreter } from "./interpreter.ts";
@@ -93,15 +95,17 @@ export function graphWorkflow(
 function inputSchema(
   plan: GraphPlan,
   schema: StandardSchemaV1 | undefined,
-): StandardSchemaV1<AnyGraphInput, CheckedInput> {
+): StandardSchemaV1<AnyGraphInput, CheckedInput> & GraphSchema {
   return {
+    given: (stored) => givenInput(stored, plan),
     "~standard": {
       version: 1,
       vendor: GRAPH_VENDOR,
       validate: (value) => {
         // The input that the interpreter passes to its next run is already validated.
         if (isRenewed(value)) return { value };
-        const input = optionsObject("the input of a graph", value as AnyGraphInput, INPUT_KEYS);
+        const given = givenInput(value, plan) ?? (value as AnyGraphInput);
+        const input = optionsObject("the input of a graph", given, INPUT_KEYS);
         return withValidated(
           { schema, field: "initialState" },
           input.initialState,

@@ -73,6 +73,15 @@ export class Joins {
     return this.#takeIf((_names, ended) => ended.size > 0);
   }
 
+  /** Yields each join that one of its nodes has reached, with the nodes that it lacks. */
+  *waiting(): Iterable<[join: string, lacks: string[]]> {
+    for (const [join, names] of this.#lists) {
+      const hasEnded = (name: string): boolean => this.#ended.get(join)?.has(name) === true;
+      if (names.some((name) => hasEnded(name) || !this.#isDone(name)))
+        yield [join, names.filter((name) => !hasEnded(name) || !this.#isDone(name))];
+    }
+  }
+
   /** The nodes in the list of a join; empty for any other node. */
   listOf(nodeName: string): readonly string[] {
     return this.#lists.get(nodeName) ?? [];

@@ -1,5 +1,5 @@
 /**
- * The registry of individually registered graph nodes, and the handle of their runs. A run names its first nodes, and each node names the
+ * The registry of individually registered graph nodes. A run names its first nodes, and each node names the
  * next. One built-in workflow runs them all.
  *
  * Cluster nodes may have registered different graph nodes. All must replay a history the same way, so a run never depends on what is
@@ -11,15 +11,12 @@ import {
   withOnFailure,
   withWarnings,
 } from "../api/definition.ts";
-import type { HistoryEvent } from "../api/description.ts";
 import type {
   GraphDefinition,
-  GraphExecution,
   GraphInput,
   GraphRegistry,
   GraphRun,
   GraphStart,
-  GraphStatus,
   RegisteredNode,
 } from "../api/graph.ts";
 import { optionsObject } from "../api/options.ts";
@@ -28,7 +25,7 @@ import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts"
 import { assertWellFormed, GRAPH_WORKFLOW } from "../model/base/names.ts";
 import { graphWorkflow } from "./define-graph.ts";
 import { type AnyGraphNode, checkGraphNode, EXECUTIONS_MAX, type GraphPlan } from "./graph-plan.ts";
-import { type GraphReport, QUERIES } from "./graph-report.ts";
+import { graphRunOf } from "./graph-run.ts";
 import { refuse } from "./refuse.ts";
 
 type NodesGraph = GraphDefinition<unknown, Record<string, unknown>>;
@@ -151,63 +148,3 @@ const START_KEYS = [
   "attributes",
   "memo",
 ];
-
-/** Returns the handle of a graph run. It reads the graph's status by querying the run. */
-function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
-  return {
-    workflowId: run.workflowId,
-    started: run.started,
-    waitForCompletion: (options) => run.waitForCompletion(options),
-    getStatus: () => statusOf(run),
-    describe: async (options) => {
-      const { format } = optionsObject("describe", options, { known: ["format"] });
-      if (format !== "mermaid") refuse("describe.format", '"mermaid"', format);
-      return (await run.query(QUERIES.drawing)) as string;
-    },
-    pause: (options) => run.pause(options),
-    resume: (options) => run.resume(options),
-    stop: () => run.cancel(),
-    retryNode: (id) => run.signal("retryNode", id),
-    discardNode: (id) => run.signal("discardNode", id),
-    subscribe: () => eventsOf(run),
-  };
-}
-
-/** Follows the history of a run, and of the runs that it continues as. */
-async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, undefined> {
-  for (let isLast = false; !isLast; ) {
-    isLast = true;
-    for await (const event of run.history({ follow: true })) {
-      isLast = event.type !== "RunContinueAsNew";
-      yield event;
-    }
-  }
-}
-
-async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<State>> {
-  const { workflowId, status, pausedAt, pauseReason } = await run.describe();
-  const answer = (await run.query(QUERIES.status, status !== "running")) as GraphReport;
-  const { executed, executing, nodes: _nodes, ...report } = answer;
-  return {
-    ...report,
-    workflowId,
-    status,
-    pausedAt,
-    pauseReason,
-    state: report.state as State,
-    executed: await executedOf(run, executed),
-    executing: executing.map(({ nodeName }) => nodeName),
-  };
-}
-
-/** Queries the first `count` executions page by page. Later ones are not part of the status that was read. */
-async function executedOf(run: WorkflowRun, count: number): Promise<GraphExecution[]> {
-  const executed: GraphExecution[] = [];
-  while (executed.length < count) {
-    const page = (await run.query(QUERIES.executed, executed.length)) as readonly GraphExecution[];
-    // The run has continued as new meanwhile.
-    if (page.length === 0) break;
-    executed.push(...page);
-  }
-  return executed.slice(0, count);
-}

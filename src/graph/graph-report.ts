@@ -1,19 +1,17 @@
 /** The queries of a graph run: its state, its running and waiting nodes, and a diagram of what ran. */
+
+import type { DeadLetter, GraphWait } from "../api/description.ts";
 import type { GraphConflict, GraphExecution, GraphItem, GraphStatus } from "../api/graph.ts";
+import { GRAPH_QUERIES } from "../model/base/names.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
-import type { Item } from "./graph-items.ts";
+import { operationName } from "../view/operation-name.ts";
+import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
+import type { GraphChanges } from "./graph-changes.ts";
+import type { Item, Joins } from "./graph-items.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import type { NextItem } from "./outcome.ts";
 import { sizeOf, stateWithin } from "./state-size.ts";
-
-/** Names of the queries that a graph run answers. */
-export const QUERIES = {
-  status: "raftwork:status",
-  executed: "raftwork:executed",
-  drawing: "raftwork:drawing",
-  configs: "raftwork:configs",
-} as const;
 
 /** Maximum length of each list in a report. Ten thousand items would not fit into one response. */
 const LISTED_MAX = 100;
@@ -21,6 +19,10 @@ const LISTED_MAX = 100;
 /** Maximum number of executions per response. */
 const PAGE = 1000;
 const CONFIG_CHARACTERS_MAX = 60;
+const ERROR_CHARACTERS_MAX = 300;
+const NAMES_MAX = 10;
+/** The operations for which a `flow` node counts as waiting. */
+const WAIT_KINDS = new Set(["signal", "promise", "child", "condition", "sleep"]);
 
 type Group = "executing" | "waiting" | "failed" | "abandoned";
 
@@ -38,6 +40,7 @@ export interface GraphReport {
   readonly nodes: ReadonlyArray<readonly [nodeName: string, counts: NodeCounts]>;
   readonly executing: readonly GraphItem[];
   readonly waiting: readonly GraphItem[];
+  readonly waits: readonly GraphWait[];
   readonly failed: readonly GraphItem[];
   readonly abandoned: readonly GraphItem[];
   readonly deadLetters: readonly GraphItem[];
@@ -51,6 +54,11 @@ interface Reported {
   readonly edges: Edges;
   readonly executed: readonly GraphExecution[];
   readonly started: readonly NextItem[];
+  readonly joins: Joins;
+  readonly changes: GraphChanges;
+  readonly support: GraphSupport;
+  /** Returns true if `canStart` refuses a ready item. */
+  readonly isRefused: (item: Item) => boolean;
   /** Maximum size of a response. */
   readonly payloadBytesMax: number;
   /** Keys of the state that an earlier run has left out. */
@@ -60,16 +68,26 @@ interface Reported {
 /** Registers the graph's query handlers. */
 export function answerFor(ctx: GraphRunContext, run: Reported): void {
   // The caller says whether the run has ended: a function never sees its termination or timeout.
-  ctx.onQuery<string, boolean | undefined>(QUERIES.status, (hasEnded) =>
+  ctx.onQuery<string, boolean | undefined>(GRAPH_QUERIES.status, (hasEnded) =>
     fitted(reportOf(run, hasEnded === true), run),
   );
-  ctx.onQuery<string, number>(QUERIES.executed, (from) => pageOf(run, from));
-  ctx.onQuery(QUERIES.drawing, () => drawingOf(run.edges));
+  ctx.onQuery<string, number>(GRAPH_QUERIES.executed, (from) => pageOf(run, from));
+  // The dashboard passes the status of the run.
+  ctx.onQuery<string, string | undefined>(GRAPH_QUERIES.drawing, (status) =>
+    drawingOf(status === undefined ? run.edges : allEdges(run, status === "running")),
+  );
+  ctx.onQuery(GRAPH_QUERIES.waits, () => waitsOf(run));
+  ctx.onQuery<string, number | undefined>(GRAPH_QUERIES.deadLetters, (from = 0) =>
+    deadItems(run.items)
+      .slice(from, from + LISTED_MAX)
+      .map(deadLetterOf),
+  );
+  ctx.onQuery(GRAPH_QUERIES.state, (at: unknown) => run.changes.find(at, run.state.value));
   // The n-th entry with a name belongs to the n-th step or scope of that name in the history.
-  ctx.onQuery<string, number>(QUERIES.configs, (from) =>
+  ctx.onQuery<string, number>(GRAPH_QUERIES.configs, (from) =>
     run.started
       .slice(from, from + PAGE)
-      .map(({ nodeName, config }) => [nodeName, config === undefined ? "" : configText(config)]),
+      .map(({ nodeName, config }) => [nodeName, configText(config)]),
   );
 }
 
@@ -107,7 +125,54 @@ function pageOf({ executed, payloadBytesMax }: Reported, from: number): GraphExe
   return checked;
 }
 
+/** Returns the dead letters, in order of creation. */
+export function deadItems(items: Reported["items"]): Item[] {
+  return [...items.values()].filter(({ state }) => state === "dead");
+}
+
+/** Describes a dead letter. Its error is that of the node, without the words that the failure of a step adds. */
+export function deadLetterOf({ id, next: { nodeName, config }, error }: Item): DeadLetter {
+  const own = (error ?? "").replace(/^Step ".*?" failed after \d+ attempts?: /, "");
+  const lastError = own.slice(0, ERROR_CHARACTERS_MAX);
+  return { id, nodeName, config: configText(config), lastError };
+}
+
+/** Groups the waiting nodes by name and reason. */
+function waitsOf({ items, joins, support, isRefused }: Reported): GraphWait[] {
+  const waits = new Map<string, GraphWait>();
+  const add = (nodeName: string, waitsFor: string, more: string[], at: number | null): void => {
+    const key = `${waitsFor} ${nodeName}`;
+    const { count = 0, names: known = [], until: first = null } = waits.get(key) ?? {};
+    const names = more.length === 0 ? known : [...new Set([...known, ...more])].slice(0, NAMES_MAX);
+    const until = at === null ? null : Math.min(at, first ?? at);
+    waits.set(key, { nodeName, waitsFor, names, count: count + 1, until });
+  };
+  const running = new Set<string>();
+  for (const item of items.values()) {
+    const { state, until, next } = item;
+    if (state === "running") running.add(next.nodeName);
+    else if (state === "delayed") add(next.nodeName, "delay", [], until);
+    else if (state === "gated" || state === "ready")
+      add(
+        next.nodeName,
+        state === "gated" || isRefused(item) ? "canStart" : "concurrency",
+        [],
+        null,
+      );
+  }
+  for (const { key, work } of support.pending()) {
+    if (work.type === "step") continue;
+    const { kind, name, scopes } = operationName(key);
+    const nodeName = scopes[0]?.name ?? "";
+    if (WAIT_KINDS.has(kind) && running.has(nodeName))
+      add(nodeName, kind, name === kind ? [] : [name], null);
+  }
+  for (const [join, lacks] of joins.waiting()) add(join, "join", lacks, null);
+  return [...waits.values()].slice(0, LISTED_MAX);
+}
+
 function configText(config: unknown): string {
+  if (config === undefined) return "";
   // JSON has no big integers.
   const json = JSON.stringify(config, (_key, value: unknown) =>
     typeof value === "bigint" ? `${value}` : value,
@@ -115,7 +180,8 @@ function configText(config: unknown): string {
   return json.length > CONFIG_CHARACTERS_MAX ? `${json.slice(0, CONFIG_CHARACTERS_MAX)}…` : json;
 }
 
-function reportOf({ state, items, executed }: Reported, hasEnded: boolean): GraphReport {
+function reportOf(run: Reported, hasEnded: boolean): GraphReport {
+  const { state, items, executed } = run;
   const groups: Record<Group, Item[]> = { executing: [], waiting: [], failed: [], abandoned: [] };
   const nodes = new Map<string, NodeCounts>();
   const count = (nodeName: string, group: keyof NodeCounts): void => {
@@ -143,6 +209,7 @@ function reportOf({ state, items, executed }: Reported, hasEnded: boolean): Grap
     nodes: [...nodes],
     executing: listOf(executing),
     waiting: listOf(waiting),
+    waits: hasEnded ? [] : waitsOf(run),
     failed: listOf(failed),
     abandoned: listOf(abandoned),
     deadLetters: listOf(failed.filter((item) => item.state === "dead")),
@@ -170,10 +237,24 @@ function listOf(items: readonly Item[]): GraphItem[] {
 /** Counts how often one node followed another. Keyed by the previous node's name (empty for the start), then by the next node's. */
 export type Edges = Map<string, Map<string, number>>;
 
-/** Counts one execution of `to` that followed `from`. */
-export function countEdge(edges: Edges, from: string, to: string): void {
+/** Counts executions of `to` that followed `from`. */
+export function countEdge(edges: Edges, from: string, to: string, count = 1): void {
   const tos = edges.get(from) ?? new Map<string, number>();
-  edges.set(from, tos.set(to, (tos.get(to) ?? 0) + 1));
+  edges.set(from, tos.set(to, (tos.get(to) ?? 0) + count));
+}
+
+/** Adds edges with the count 0 to the nodes that have not started, and draws a join after its nodes instead of after the start. */
+function allEdges({ edges, items, joins }: Reported, isRunning: boolean): Edges {
+  const all: Edges = new Map([...edges].map(([from, tos]) => [from, new Map(tos)]));
+  for (const { previous, next } of items.values()) countEdge(all, previous ?? "", next.nodeName, 0);
+  for (const [join] of isRunning ? joins.waiting() : []) countEdge(all, "", join, 0);
+  const reached = new Set([...all.values()].flatMap((tos) => [...tos.keys()]));
+  for (const [to, count] of all.get("") ?? []) {
+    const names = joins.listOf(to).filter((name) => name !== to && reached.has(name));
+    if (names.length > 0) all.get("")?.delete(to);
+    for (const [at, name] of names.entries()) countEdge(all, name, to, at === 0 ? count : 0);
+  }
+  return all;
 }
 
 /** Returns a Mermaid diagram of the nodes that ran, with the count of each edge. */

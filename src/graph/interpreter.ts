@@ -16,9 +16,10 @@ import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import type { Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
+import { GraphChanges } from "./graph-changes.ts";
 import { type Item, Joins, ReadyItems } from "./graph-items.ts";
 import type { AnyGraphNode, GraphPlan } from "./graph-plan.ts";
-import { answerFor, countEdge, type Edges } from "./graph-report.ts";
+import { answerFor, countEdge, deadItems, deadLetterOf, type Edges } from "./graph-report.ts";
 import { copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
@@ -75,6 +76,7 @@ export class Interpreter {
   /** Edge counts for the diagram. */
   readonly #edges: Edges;
   readonly #executed: GraphExecution[] = [];
+  readonly #changes = new GraphChanges();
   /** Nodes in the order in which their steps or scopes were created. */
   readonly #started: NextItem[] = [];
   /** Number of executions in progress, and of those with a compensation, which a failing run waits for. */
@@ -135,10 +137,16 @@ export class Interpreter {
       edges: this.#edges,
       executed: this.#executed,
       started: this.#started,
+      joins: this.#joins,
+      changes: this.#changes,
+      support: this.#support,
+      isRefused: ({ next: { nodeName, config } }) =>
+        verdictOf(this.#plan.nodeOf(nodeName) ?? {}, this.#state.value, config) === "waits",
       payloadBytesMax: this.#support.payloadBytesMax,
       omittedKeys: this.#start.renewal?.omittedKeys ?? [],
     });
     if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
+    this.#noteDeadLetters();
     for (const next of first) this.#add(next, null);
     this.#advance();
     try {
@@ -146,6 +154,7 @@ export class Interpreter {
       if (this.#failure === null && this.#needsSizeCheck()) await this.#checkResult();
       if (this.#failure === null) return this.#state.value;
       const { error } = this.#failure;
+      this.#noteDeadLetters();
       await (this.#support.rules.waitsForCleanUp
         ? this.#undo(error)
         : undoByRules1(this.#ctx, this.#done));
@@ -480,8 +489,9 @@ export class Interpreter {
     const { data } = outcome;
     if (node?.compensate !== undefined)
       this.#done.push({ node, nodeName, config, data, key: this.#stepKeys.get(item) });
-    const { version } = this.#state;
+    const { version, value: before } = this.#state;
     this.#state.apply(nodeName, outcome);
+    this.#changes.add({ id, index: this.#support.eventIndex, before, after: this.#state.value });
     if (this.#state.version !== version) {
       this.#support.checkHeld();
       const err = this.#size.check(this.#state.value, outcome);
@@ -666,6 +676,7 @@ export class Interpreter {
       }
     } else if (this.#start.keepsDeadLetters) {
       item.state = "dead";
+      this.#noteDeadLetters();
       this.#ctx.logger.warn(
         { id: item.id, err: error },
         "a graph node failed; waiting for retryNode",
@@ -675,11 +686,21 @@ export class Interpreter {
     }
   }
 
+  /** Called when the dead letters may have changed. Those of a graph that is being undone need no attention. */
+  #noteDeadLetters(): void {
+    if (!this.#start.keepsDeadLetters) return;
+    this.#support.noteDeadLetters(() => {
+      const dead = this.#failure === null ? deadItems(this.#items) : [];
+      return dead[0] === undefined ? null : { ...deadLetterOf(dead[0]), count: dead.length };
+    });
+  }
+
   /** Retries a dead letter, or starts a delayed node at once. */
   #retry(id: string): void {
     const item = this.#items.get(id);
     if (item?.state === "dead" || item?.state === "delayed") {
       item.error = null;
+      this.#noteDeadLetters();
       this.#makeReady(item);
       this.#advance();
     } else {
@@ -699,6 +720,7 @@ export class Interpreter {
     this.#gates.delete(item);
     item.state = "dead";
     this.#remove(item);
+    this.#noteDeadLetters();
     this.#advance();
   }
 }
@@ -712,7 +734,7 @@ const CONTEXT_AS_STATE =
 
 /** Evaluates `canStart` outside of the replayed code. An error is thrown again where the history records it. */
 function verdictOf(
-  { canStart }: AnyGraphNode,
+  { canStart }: Pick<AnyGraphNode, "canStart">,
   state: unknown,
   config: unknown,
 ): "starts" | "waits" | "threw" {

@@ -7,7 +7,9 @@
  * followed by the base64url of the id also works, for proxies that decode `%2F`. Fields are only ever added.
  */
 import type {
+  DeadLetter,
   ForkedRun,
+  GraphWait,
   HistoryEvent,
   PendingOperation,
   RunDescription,
@@ -245,6 +247,10 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly areValuesHidden: boolean;
   /** True when the answering node has the workflow registered, and it is a graph. */
   readonly isGraph: boolean;
+  /** Of a running graph that a node can execute: why its nodes wait, and its first 100 dead letters. */
+  readonly graph?:
+    | { readonly waits: readonly GraphWait[]; readonly deadLetters: readonly DeadLetter[] }
+    | undefined;
   /** Stack of the error that ended or blocks the run, or of its most often failed step. Empty if there is none or values are hidden. */
   readonly stack: readonly StackFrame[];
   /** The run that started it as a child; null if there is none. */
@@ -278,6 +284,8 @@ export interface HistoryEventAnswer extends Omit<HistoryEvent, "value" | "forked
   readonly value?: Value | undefined;
   /** Replaces a `value` that is longer than `valueBytesMax`. Errors and attributes are always whole. */
   readonly preview?: ValuePreview | undefined;
+  /** On the start of a graph that this node has: its input as it was given. `value` is the stored form. */
+  readonly given?: Pick<HistoryEventAnswer, "value" | "preview"> | undefined;
   /** Stack of a failure; only with `?stacks=true`, and not if values are hidden. */
   readonly stack?: readonly StackFrame[] | undefined;
   /** Present if the event is the result of a model's step, and values are not hidden. */

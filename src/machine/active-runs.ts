@@ -11,7 +11,7 @@ import {
   SCHEDULE_START_ERROR,
   SCHEDULE_WORKFLOW,
 } from "../model/base/names.ts";
-import { START_KEY } from "../model/commands/command.ts";
+import { DEAD_LETTERS_KEY, START_KEY } from "../model/commands/command.ts";
 import {
   decodeQueueStarts,
   parseQueueKey,
@@ -421,6 +421,8 @@ export class TroubledRuns {
   readonly full: Set<ActiveRun> = new Set();
   /** Runs of schedules that cannot start their runs, each with the name of the error. */
   readonly failingSchedules: Map<ActiveRun, string> = new Map();
+  /** Active graphs that have dead letters. */
+  readonly dead: Set<ActiveRun> = new Set();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
@@ -446,6 +448,8 @@ export class TroubledRuns {
     before: PendingOperation | undefined,
     now: PendingOperation | undefined,
   ): void {
+    if (now?.key === DEAD_LETTERS_KEY) this.dead.add(run);
+    else if (before?.key === DEAD_LETTERS_KEY) this.dead.delete(run);
     if (isTroubled(now) && !run.is("exhausted")) this.#retrying.add(run);
     else if (isTroubled(before)) this.classify(run);
   }
@@ -475,6 +479,7 @@ export class TroubledRuns {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
     if (this.full.size > 0) this.full.delete(run);
+    if (this.dead.size > 0) this.dead.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
     if (this.failingSchedules.size > 0) this.failingSchedules.delete(run);
   }

@@ -25,8 +25,8 @@ export interface CauseAnswer {
 /** The body of `POST /bulk`. */
 export interface BulkRequest {
   readonly filter: { readonly cause: string };
-  /** `delete` needs the role admin. */
-  readonly do: "fork" | "retry" | "dismiss" | "delete";
+  /** `delete` needs the role admin. `discard` is for dead letters. */
+  readonly do: "fork" | "retry" | "discard" | "dismiss" | "delete";
   /** The cause as the caller saw it. If it has more runs or a later failure, nothing is done. */
   readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
   /** Only for `dismiss`. */
@@ -68,6 +68,7 @@ const REASONS = {
   compensation: "owes a compensation",
   messages: "unhandled messages",
   retrying: "retrying",
+  deadLetter: "dead letter",
   paused: "paused, out of attempts",
   blocked: "blocked",
   definition: "workflow not registered",
@@ -97,12 +98,13 @@ export function causeState({ reason, parents, count }: CauseAnswer): string {
 export function repairOf({ reason, step }: CauseAnswer): "fork" | "retry" | null {
   if (reason === "blocked" && step !== null) return "fork";
   if (reason === "failed") return "fork";
-  return reason === "retrying" || reason === "paused" || reason === "blocked" ? "retry" : null;
+  return ["retrying", "paused", "blocked", "deadLetter"].includes(reason ?? "") ? "retry" : null;
 }
 
 const VERBS = {
   fork: ["Resuming", "Resumed"],
   retry: ["Retrying", "Retried"],
+  discard: ["Discarding the dead letters of", "Discarded the dead letters of"],
   dismiss: ["Dismissing", "Dismissed"],
   delete: ["Deleting", "Deleted"],
 } as const;

@@ -1,5 +1,10 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
-import type { PendingOperation, RunDescription, RunSummary } from "../api/description.ts";
+import type {
+  GraphWait,
+  PendingOperation,
+  RunDescription,
+  RunSummary,
+} from "../api/description.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { lengthText, timesText } from "./format.ts";
 import { operationName, rowName } from "./operation-name.ts";
@@ -20,7 +25,7 @@ export interface ShownOperation extends PendingOperation {
 /** The fields of a run that the sentence is built from. */
 export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
-    Partial<Pick<RunSummary, "needsLook" | "dismissal" | "workflowName">> {
+    Partial<Pick<RunSummary, "needsLook" | "dismissal" | "workflowName" | "deadLetters">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly ShownOperation[];
   readonly approvals?: readonly { readonly toolName: string }[] | undefined;
@@ -183,7 +188,7 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   }
   // Keys that start with `$`, such as the run timeout, are not operations of the workflow function.
   const operations = pendingOperations.filter(
-    ({ key, kind }) => !key.startsWith("$") && !WRITE_KINDS.has(kind),
+    ({ key, kind }) => kind === "canStart" || (!key.startsWith("$") && !WRITE_KINDS.has(kind)),
   );
   const [worst] = operations
     .filter(({ attempt }) => attempt > 0)
@@ -191,6 +196,12 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   if (run.isHeld === true) return { mark: "waits", text: heldText(operations), cause: null };
   if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
+  }
+  if (run.deadLetters !== undefined) {
+    const { count, nodeName } = run.deadLetters;
+    const text =
+      count === 1 ? `Dead letter: ${nodeName}` : `Dead letters: ${nodeName} and ${count - 1} more`;
+    return { mark: "look", text, cause: rootCause };
   }
   if (approvals.length > 0) {
     const others = approvals.length === 1 ? "" : ` And ${approvals.length - 1} more`;
@@ -245,7 +256,7 @@ function workText(steps: readonly PendingOperation[]): string {
 }
 
 /** Priority for naming one of several waits: external events come before those that happen by themselves. */
-const WAITS = ["signal", "promise", "child", "condition", "sleep"];
+const WAITS = ["signal", "promise", "child", "condition", "sleep", "canStart"];
 
 function leftText(until: number | null, now: number): string {
   if (until === null) return "";
@@ -264,7 +275,22 @@ function waitText(operations: readonly PendingOperation[], now: number): string 
   if (first === undefined) return "Waiting";
   const { kind, name } = operationName(first.key);
   const left = leftText(first.nextAttemptAt, now);
-  const what = kind === name ? `a ${kind}` : `${kind} ${name}`;
+  const what =
+    first.kind === "canStart" ? first.kind : kind === name ? `a ${kind}` : `${kind} ${name}`;
   const others = operations.length === 1 ? "" : ` and ${operations.length - 1} more`;
   return kind === "sleep" ? `Sleeping${left}` : `Waiting for ${what}${others}${left}`;
+}
+
+/** Says why a graph node waits, such as `waits for signal verdict`. */
+export function graphWaitText({ waitsFor, names, until }: GraphWait, now: number): string {
+  const list = names.join(", ");
+  const texts: Readonly<Record<string, string>> = {
+    delay: `is delayed${leftText(until, now)}`,
+    canStart: "waits for canStart",
+    concurrency: "waits for its concurrency limit",
+    queue: "waits for its queue or a worker",
+    join: `is a join, and waits for ${list}`,
+    sleep: "sleeps",
+  };
+  return texts[waitsFor] ?? `waits for ${list === "" ? `a ${waitsFor}` : `${waitsFor} ${list}`}`;
 }

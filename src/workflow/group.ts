@@ -2,6 +2,7 @@
  * WorkflowGroup assembles the parts that run the workflows of one group on one node: state machine, overlay, engine and calls, on top of
  * the group's log.
  */
+
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { RunSummary } from "../api/description.ts";
 import type { InnerClient } from "../api/start-request.ts";
@@ -28,6 +29,7 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { ApplyLoop, loadState, type StateListener } from "./apply/apply-loop.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
 import { GroupCalls } from "./calls/calls.ts";
+import { loadOlderGraphs } from "./calls/dead-letters.ts";
 import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
 import { RunReader } from "./calls/run-reader.ts";
@@ -369,6 +371,7 @@ export class WorkflowGroup {
   definitionAdded({ name, version }: Pick<AnyWorkflow, "name" | "version">): void {
     this.#engine.definitionAdded(name, version);
     this.#backgroundJobs.starts.definitionAdded();
+    this.#loadOlderGraphs({ name, version });
   }
 
   /** Stops starting steps. Resolves when those in flight have ended and are applied, or after `drainMs` with their heartbeats saved. */
@@ -515,6 +518,7 @@ export class WorkflowGroup {
         this.#logHold();
         this.#engine.leads(term, this.hold !== null);
         this.#backgroundJobs.leads(term);
+        for (const used of this.workflowsInUse()) this.#loadOlderGraphs(used);
       },
       lostLeadership: () => {
         this.#engine.lostLeadership();
@@ -564,6 +568,13 @@ export class WorkflowGroup {
   }
 
   /** Whether this node or another member has this version of a workflow. */
+  #loadOlderGraphs(definition: { readonly name: string; readonly version: number }): void {
+    const parts = { applyLoop: this.#applyLoop, scheduler: this.#options.scheduler };
+    loadOlderGraphs(parts, this.#engine.runStatus, definition).catch(() => {
+      // This node is closing, or its state was replaced. The next leader starts again.
+    });
+  }
+
   #isRegistered(name: string, version: number): boolean {
     if (this.#options.registry.get(name, version) !== undefined) return true;
     return this.members().members.some(({ nodeId }) =>

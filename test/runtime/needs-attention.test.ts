@@ -10,6 +10,7 @@ const NOTHING: LookCounts = {
   blocked: 0,
   paused: 0,
   retrying: 0,
+  deadLetter: 0,
   schedule: 0,
   compensation: 0,
   messages: 0,

@@ -39,6 +39,7 @@ export function allows(run: RunRow, action: RunAction): boolean {
   if (action === "resume") return isPaused;
   if (action === "pause") return !isPaused;
   if (action !== "retry") return true;
-  const isRetrying = pendingOperations.some(({ attempt }) => attempt > 0);
+  const isRetrying =
+    run.deadLetters !== undefined || pendingOperations.some(({ attempt }) => attempt > 0);
   return !isPaused && forkFrom === undefined && (waitingFor === "blocked" || isRetrying);
 }

@@ -129,6 +129,11 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
           <button type="button" onClick={() => onAct(action)}>
             {action === "fork" ? "Resume" : "Retry"} {all}
           </button>
+          {reason === "deadLetter" && (
+            <More label={`More for ${causePlace(cause)}`}>
+              <MenuItem text="Discard the dead letters" onClick={() => onAct("discard")} />
+            </More>
+          )}
           {reason === "failed" && (
             <More label={`More for ${causePlace(cause)}`}>
               <MenuItem text={`Dismiss ${all}`} onClick={() => onAct("dismiss")} />
@@ -144,6 +149,8 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
 const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
   fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
   retry: "Each run makes its next attempt now.",
+  discard:
+    "The dead letters with this cause are removed. Each graph continues without their results.",
   dismiss: ACTION_LABELS.dismiss.text,
   delete: `Earlier runs with the same ids are deleted too. Children that are not in this cause stay, and so do onFailure runs. ${ACTION_LABELS.delete.text}`,
 };
@@ -159,7 +166,11 @@ function BulkDialog({
 }) {
   const shown = useSignal(first);
   const cause = shown.value;
-  const label = ACTION_LABELS[action].bulkLabel(runsText(cause.count));
+  const runs = runsText(cause.count);
+  const label =
+    action === "discard"
+      ? `Discard the dead letters of ${runs}`
+      : ACTION_LABELS[action].bulkLabel(runs);
   const isStarted = useSignal(false);
   const body = { cause: cause.id, children: "resume" } as const;
   const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
@@ -183,7 +194,7 @@ function BulkDialog({
     <Dialog
       title={`${label}?`}
       verb={label}
-      isDanger={action === "delete"}
+      isDanger={action === "delete" || action === "discard"}
       isPending={preview.isPending}
       onSubmit={submit}
       onClose={close}

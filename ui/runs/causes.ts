@@ -60,8 +60,7 @@ export async function startBulk(
 ): Promise<void> {
   const options =
     action === "fork" ? { children: "resume", afterFailure } : { reason: reason || undefined };
-  const confirmed =
-    action === "delete" || action === "dismiss" ? { count, lastFailedAt } : undefined;
+  const confirmed = action !== "fork" && action !== "retry" ? { count, lastFailedAt } : undefined;
   const body = { filter: { cause }, do: action, confirmed, ...options };
   const started = await send<BulkAnswer>("/bulk", body);
   operations.value = [started, ...operations.peek().filter(({ id }) => id !== started.id)];

@@ -22,6 +22,24 @@ export const GRAPH_WORKFLOW = "raftwork:graph";
 /** Signals that the interpreter of every graph handles. */
 export const GRAPH_SIGNALS: ReadonlySet<string> = new Set(["discardNode", "retryNode"]);
 
+/** True if a definition is that of a graph. */
+export function isGraph(definition?: {
+  readonly input?: { readonly "~standard": { readonly vendor: string } } | undefined;
+}): boolean {
+  return definition?.input?.["~standard"].vendor === GRAPH_VENDOR;
+}
+
+/** Names of the queries that a graph run answers. */
+export const GRAPH_QUERIES = {
+  status: "raftwork:status",
+  executed: "raftwork:executed",
+  drawing: "raftwork:drawing",
+  configs: "raftwork:configs",
+  waits: "raftwork:waits",
+  deadLetters: "raftwork:deadLetters",
+  state: "raftwork:state",
+} as const;
+
 /** Name of the built-in workflow that orders commands, and also its workflow id, because only one run exists at a time. */
 export const COMMAND_NAME = "raftwork:command";
 

@@ -78,6 +78,8 @@ const RULE_VERSIONS = {
   acceptsLongDurations: 3,
   /** A schedule that cannot start its runs says so in an attribute. Older runs are switched to that by a signal. */
   reportsFailedStarts: 3,
+  /** Every leader records a graph's dead letters in the state, so a suspended run need not be loaded to find them. */
+  notesDeadLetters: 3,
 } as const;
 
 /** The rules of one version, by name. */

@@ -171,6 +171,8 @@ export const TIMEOUT_KEY = "$timeout";
 export const START_KEY = "$start";
 /** Key of the queue slot that an admitted run holds. No user operation can have this key. */
 export const QUEUE_SLOT_KEY = "$place";
+/** Key of the row that a graph has while it has dead letters (workflow/leader/dead-letters.ts). No user operation can have this key. */
+export const DEAD_LETTERS_KEY = "$deadLetters";
 /** Prefix of the key of a child that a run inherited by continuing as new; the child's workflow id follows. No operation's key has it. */
 export const INHERITED_CHILD_PREFIX = "$child:";
 

@@ -138,11 +138,13 @@ const rowEntries = {
       "blocked",
       "paused",
       "retrying",
+      "deadLetter",
       "schedule",
     ]),
   ),
   rootCause: nullableText,
   dismissal: v.optional(v.object({ at: v.number(), reason: v.string() })),
+  deadLetters: v.optional(v.object({ count: v.number(), nodeName: v.string() })),
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
   match: v.optional(
@@ -188,6 +190,16 @@ export const runChartAnswer: v.GenericSchema<RunChartAnswer> = v.object({
   ),
 });
 
+const graphWait = v.object({
+  ...v.entriesFromList(["nodeName", "waitsFor"], v.string()),
+  names: v.array(v.string()),
+  count: v.number(),
+  until: nullableNumber,
+});
+const deadLetter = v.object(
+  v.entriesFromList(["id", "nodeName", "config", "lastError"], v.string()),
+);
+
 /** `GET /runs/{id}`. */
 export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   ...rowEntries,
@@ -204,6 +216,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   areValuesHidden: v.boolean(),
   leaderNodeId: nullableText,
   isGraph: v.boolean(),
+  graph: v.optional(v.object({ waits: v.array(graphWait), deadLetters: v.array(deadLetter) })),
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
   owedCompensations: v.array(v.string()),
@@ -251,6 +264,7 @@ const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
   key: nullableText,
   value: v.optional(value),
   preview: v.optional(preview),
+  given: v.optional(v.object({ value: v.optional(value), preview: v.optional(preview) })),
   startedAt: v.optional(v.number()),
   hasFailed: v.optional(v.literal(true)),
   stack: v.optional(stack),

@@ -1,9 +1,11 @@
 /** Reads histories: as pages of events, as lines, and as the shape (activity strip) of a run in a list. */
+
 import { hash } from "node:crypto";
 import type { HistoryEvent } from "../../api/description.ts";
 import { type EncodedEvent, encodedEvent, originalOf } from "../../api/history-view.ts";
 import type { RunTarget } from "../../api/service.ts";
 import { WorkflowNotFoundError } from "../../errors/index.ts";
+import type { GraphSchema } from "../../graph/given-input.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "../../http/answers.ts";
 import {
   ANSWER_VALUE_BYTES,
@@ -15,7 +17,7 @@ import {
 import { isChildKey } from "../../model/base/operation-key.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { RECORDING_HEADER, RECORDING_TYPE, recordedLine } from "../../model/recorded-history.ts";
-import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import type { CheckedOptions } from "../access/serve-options.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -71,7 +73,7 @@ export async function historyPage(node: ServedNode, page: HistoryPage): Promise<
   for await (const read of node.events(found, from, Math.min(from + limit, historyLength))) {
     for (const event of read) {
       if (bytes >= ANSWER_VALUE_BYTES) break;
-      const answer = eventAnswer(event, page);
+      const answer = eventAnswer(node, event, page);
       events.push(answer);
       if (valueBytesMax !== undefined) bytes += Buffer.byteLength(JSON.stringify(answer));
     }
@@ -106,7 +108,7 @@ export async function eventLines(node: ServedNode, lines: HistoryLines): Promise
     const format = { type: RECORDING_TYPE, firstLine: RECORDING_HEADER, lineOf };
     return linesResponse(request, events, { ...format, limit });
   }
-  const answerOf = (event: HistoryEvent): unknown => eventAnswer(storedEvent(event), lines);
+  const answerOf = (event: HistoryEvent): unknown => eventAnswer(node, storedEvent(event), lines);
   return jsonLinesResponse(request, events, { limit, answerOf });
 }
 
@@ -250,7 +252,7 @@ function childIn(
 
 type ValueLimits = Pick<HistoryPage, "view" | "valueBytesMax" | "stacks">;
 
-function eventAnswer(stored: RunEvent, limits: ValueLimits): HistoryEventAnswer {
+function eventAnswer(node: ServedNode, stored: RunEvent, limits: ValueLimits): HistoryEventAnswer {
   const event = encodedEvent(stored);
   const { index, time, type, key, startedAt, hasFailed } = event;
   const { value, preview } = valueOf(event, limits);
@@ -267,7 +269,25 @@ function eventAnswer(stored: RunEvent, limits: ValueLimits): HistoryEventAnswer 
     ...(hasFailed === undefined ? {} : { hasFailed }),
     ...(failure && limits.stacks && { stack: stackOf(failure, limits.stacks.editor) }),
     ...(model && { model }),
+    ...(type === "RunStart" && !limits.view.areHidden && givenOf(node, stored, limits)),
   };
+}
+
+/** Returns the input of a graph as its caller gave it. */
+function givenOf(
+  { core }: ServedNode,
+  stored: RunEvent,
+  limits: ValueLimits,
+): Pick<HistoryEventAnswer, "given"> | null {
+  const { command: start } = stored;
+  if (start.type !== "RunStart") return null;
+  const schema = core.registry.get(start.workflowName, start.workflowVersion)?.input;
+  const given = (schema as Partial<GraphSchema> | undefined)?.given?.(
+    decodeWithoutTypes(start.input, "input"),
+  );
+  if (given === undefined) return null;
+  const payload = encodePayload(given, { field: "input", limitBytes: Infinity });
+  return { given: valueOf({ ...encodedEvent(stored), payload }, limits) };
 }
 
 function valueOf(

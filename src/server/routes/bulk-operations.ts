@@ -2,15 +2,19 @@
  * Bulk operations: the node forks, retries, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
  * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
  */
+
 import { randomUUID } from "node:crypto";
 import { eachConcurrently } from "../../api/bulk.ts";
+import type { DeadLetter } from "../../api/description.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
+import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
+import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { type ListedName, shortHash } from "../stats/causes.ts";
+import { hasCause, type ListedName, shortHash } from "../stats/causes.ts";
 import type { RouteCall } from "./route.ts";
 import { parentOf } from "./run-family.ts";
 
@@ -25,7 +29,13 @@ interface Repaired extends RunName {
 }
 
 /** Outcomes in the audit log. The route alone does not say what was done to a run. */
-const OUTCOMES = { fork: "done", retry: "done", dismiss: "dismissed", delete: "deleted" } as const;
+const OUTCOMES = {
+  fork: "done",
+  retry: "done",
+  discard: "discarded",
+  dismiss: "dismissed",
+  delete: "deleted",
+} as const;
 
 type WorkflowIds = Pick<ReadonlySet<string>, "has">;
 type BulkCall = RouteCall<unknown, BulkRequest>;
@@ -126,9 +136,11 @@ export class BulkOperation {
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
       const { needsLook, historyLength = 0 } = found ?? {};
       const { do: action, children, afterFailure, reason } = this.request;
+      if (needsLook === "deadLetter" && found?.startedAt === startedAt)
+        return await this.#settle(found, call);
       const applies =
-        action === "retry"
-          ? needsLook === "retrying" || needsLook === "paused" || needsLook === "blocked"
+        action === "retry" || action === "discard"
+          ? action === "retry" && ["retrying", "paused", "blocked"].includes(needsLook ?? "")
           : needsLook === "failed" ||
             (action === "dismiss" && (needsLook === "compensation" || needsLook === "messages")) ||
             (action === "fork" && reader.mismatchOf(name) !== null);
@@ -163,6 +175,23 @@ export class BulkOperation {
       this.#refusal ??= { code, message };
       call.auditRun(workflowId, code);
     }
+  }
+
+  /** Retries or discards those dead letters of a run that have the cause. */
+  async #settle(run: RunStatusSummary, { node, auditRun }: BulkCall): Promise<void> {
+    const { workflowId, runNumber, workflowName, historyLength } = run;
+    const { do: action, filter } = this.request;
+    const matches = ({ nodeName: step, lastError: error }: DeadLetter): boolean =>
+      hasCause({ reason: "deadLetter", workflowName, step, error }, filter.cause);
+    const target = { workflowId, runNumber };
+    const count =
+      action === "retry" || action === "discard"
+        ? await settleDeadLetters(node.core.group.calls, { target, action, matches }, node.bounds())
+        : 0;
+    this.#counts[count === 0 ? "skipped" : "done"] += 1;
+    if (count === 0) return;
+    if (action === "retry") this.#open.add({ ...target, historyLength: historyLength + count });
+    auditRun(workflowId, OUTCOMES[action]);
   }
 
   /** Checks what has become of the runs. Returns the report, and the runs that have failed again. */

@@ -25,11 +25,11 @@ export const causeId: v.GenericSchema<string> = v.pipe(
   v.regex(/^(other|[\da-f]{8}(-[\da-f]{8})?)$/, "Expected the id of a cause"),
 );
 
-const ACTIONS = ["fork", "retry", "dismiss", "delete"] as const;
+const ACTIONS = ["fork", "retry", "discard", "dismiss", "delete"] as const;
 const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.strictObject({
     filter: v.strictObject({ cause: causeId }),
-    do: v.picklist(ACTIONS, "Expected fork, retry, dismiss or delete"),
+    do: v.picklist(ACTIONS, "Expected fork, retry, discard, dismiss or delete"),
     confirmed: v.optional(
       v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
     ),
@@ -77,6 +77,7 @@ const REASONS = [
   "blocked",
   "paused",
   "retrying",
+  "deadLetter",
   "schedule",
 ] as const;
 const causeAnswer = v.object({
@@ -122,7 +123,8 @@ export const causeRoutes: readonly Route[] = [
     method: "POST",
     path: "/bulk",
     role: "operate",
-    summary: "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause",
+    summary:
+      "Starts to fork, retry, dismiss or, with role admin, delete all runs of a cause, or to discard its dead letters",
     idempotencyKey: "Id of the request: a repeat within 5 minutes changes no run a second time",
     body: bulkBody,
     answers: { 202: bulkAnswer },

@@ -1,4 +1,5 @@
 /** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
+
 import * as v from "valibot";
 import type { RunSummary } from "../../api/description.ts";
 import type { CallOptions, StartOptions } from "../../api/run.ts";
@@ -23,6 +24,7 @@ import type {
 } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
+import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import { messageAnswer, startedAnswer, value } from "../base/answer-schemas.ts";
 import { afterFailure, consistency, runSelection as query, wait } from "../base/query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
@@ -60,6 +62,9 @@ const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
   reason: v.optional(v.string()),
 });
 const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
+const nodeBody: v.GenericSchema<unknown, NodeBody> = v.strictObject({
+  node: v.optional(v.string()),
+});
 const rerunBody: v.GenericSchema<unknown, { readonly version?: number | undefined }> =
   v.strictObject({ version: v.optional(v.number()) });
 /** Options of a fork. */
@@ -75,6 +80,7 @@ export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject
 });
 
 type RunCall<Body> = RouteCall<RunSelection, Body>;
+type NodeBody = { readonly node?: string | undefined };
 
 /** The routes that start, change or query runs. */
 export const runCalls: readonly Route[] = [
@@ -202,12 +208,24 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/retry",
     role: "operate",
     summary:
-      "Immediately retries a run's waiting steps, or the run itself if it is blocked on this node",
+      "Immediately retries a run's waiting steps and dead letters, or the run itself if it is blocked on this node; with `node`, one dead letter",
     idempotencyKey: ONCE,
     query,
-    body: noBody,
+    body: nodeBody,
     answers: { 204: null },
-    handle: async (call) => done(runOf(call).retry()),
+    handle: async (call) =>
+      done(call.body.node === undefined ? runOf(call).retry() : settle(call, "retry")),
+  }),
+  route({
+    method: "POST",
+    path: "/runs/{id}/discard",
+    role: "operate",
+    summary: "Discards a graph's dead letters, or the one with the id `node`; 409 if there is none",
+    idempotencyKey: "Id of the request: a repeat within 5 minutes sends no signal a second time",
+    query,
+    body: nodeBody,
+    answers: { 204: null },
+    handle: async (call) => done(settle(call, "discard")),
   }),
   route({
     method: "POST",
@@ -322,6 +340,20 @@ async function start(
     });
   const { workflowId, runNumber, started } = run;
   return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
+}
+
+/** Retries or discards dead letters. @throws {RequestRefusedError} if there is none. */
+async function settle(call: RunCall<NodeBody>, action: "retry" | "discard"): Promise<void> {
+  const { node, body, requestId } = call;
+  const matches = ({ id }: { id: string }): boolean => id === (body.node ?? id);
+  const request = { target: targetOf(call), action, matches };
+  const bounds = { ...node.bounds(), requestId: requestId ?? undefined };
+  if ((await settleDeadLetters(node.core.group.calls, request, bounds)) > 0) return;
+  const found =
+    body.node === undefined
+      ? "none"
+      : `none with the id ${JSON.stringify(body.node.slice(0, 100))}`;
+  throw new RequestRefusedError({ status: 409, expected: `a dead letter to ${action}`, found });
 }
 
 /** Waits for the result of an update; without `waitMs`, until there is one. */

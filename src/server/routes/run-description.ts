@@ -1,17 +1,19 @@
 /** Builds the answer of `GET /runs/{id}`. */
-import type { JsonObject } from "../../api/description.ts";
+
+import type { DeadLetter, GraphWait, JsonObject } from "../../api/description.ts";
 import type { RunTarget } from "../../api/service.ts";
-import { WorkflowNotFoundError } from "../../errors/index.ts";
+import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type {
   ChildAnswer,
   PendingOperationAnswer,
   RunAnswer,
+  RunRow,
   StreamSummary,
 } from "../../http/answers.ts";
 import { shownPayload, shownPayloads, shownValues } from "../../http/values.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { streamsOf } from "../../machine/streams.ts";
-import { APPROVALS_VARIABLE, GRAPH_VENDOR } from "../../model/base/names.ts";
+import { APPROVALS_VARIABLE, GRAPH_QUERIES, isGraph } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { STREAM_CODEC, streamKey } from "../../model/commands/stream-commands.ts";
@@ -19,6 +21,7 @@ import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import { operationName } from "../../view/operation-name.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "../reads/questions.ts";
@@ -63,7 +66,7 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     memo: objectOf(memo, "memo"),
     areValuesHidden: view.areHidden,
     leaderNodeId: summary.leaderNodeId,
-    isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
+    isGraph: isGraph(definition),
     ...others,
     metadata: view.areHidden ? {} : others.metadata,
     stack: view.areHidden ? [] : stackOf(failure, call.editor),
@@ -80,9 +83,42 @@ export async function describeRun(call: Call, target: RunTarget): Promise<RunAns
     ...known,
     children: await withShapes(call, await new ApprovalSearch(node, view).addTo(children)),
     childCount,
+    ...((known.isGraph || row.deadLetters) && (await graphOf(call, row, pending))),
     ...(await messagesOfRun(node, status)),
   };
   return withApprovals(answer, approvalsIn(variables.get(APPROVALS_VARIABLE), view), asOf.time);
+}
+
+/** Asks a running graph why its nodes wait. Only the leader knows which steps wait for a queue, and has marked them in `pending`. */
+async function graphOf(
+  { node, view }: Call,
+  { workflowId, runNumber, status, waitingFor }: RunRow,
+  pending: readonly PendingOperationAnswer[],
+): Promise<Pick<RunAnswer, "graph">> {
+  if (status !== "running" || waitingFor === "queue") return {};
+  const queued = new Map<string, number>();
+  for (const { key, waitingFor: reason } of pending) {
+    if (reason !== "queue" && reason !== "worker" && reason !== "label") continue;
+    const { name, scopes } = operationName(key);
+    const nodeName = scopes[0]?.name ?? name;
+    queued.set(nodeName, (queued.get(nodeName) ?? 0) + 1);
+  }
+  const run = node.runtime.runAt({ workflowId, runNumber });
+  // The description has just brought this node up to date.
+  const query = (name: string): Promise<unknown> =>
+    run.queryWith({ consistency: "local" }, name, undefined);
+  try {
+    const waits = (await query(GRAPH_QUERIES.waits)) as GraphWait[];
+    const letters = (await query(GRAPH_QUERIES.deadLetters)) as DeadLetter[];
+    for (const [nodeName, count] of queued)
+      waits.push({ nodeName, waitsFor: "queue", names: [], count, until: null });
+    const deadLetters = letters.map((one) => (view.areHidden ? { ...one, config: "" } : one));
+    return { graph: { waits, deadLetters } };
+  } catch (error) {
+    // The run is blocked or has not started, which its status says.
+    if (error instanceof RaftworkError) return {};
+    throw error;
+  }
 }
 
 /** Returns the newest streams of a run, oldest first. */

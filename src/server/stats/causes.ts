@@ -253,6 +253,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
   const owed =
     reason === "compensation" ? core.group.reader.findRun(workflowId, runNumber)?.owed : [];
+  const nodeName = reason === "deadLetter" ? run.deadLetters?.nodeName : undefined;
   const key = isOfStep ? worst.key : (owed?.[0] ?? core.group.reader.mismatchOf(run)?.key);
   return {
     workflowId,
@@ -261,7 +262,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
     startedAt,
     closedAt: null,
     reason,
-    step: key === undefined ? null : operationName(key).name,
+    step: nodeName ?? (key === undefined ? null : operationName(key).name),
     child: null,
     error: shortened(run.rootCause ?? ""),
   };
@@ -290,10 +291,7 @@ function addTo(
   { run, origin }: { readonly run: Member; readonly origin: Member },
   areHidden: boolean,
 ): void {
-  const step = (origin.step ?? "").split(VARIABLE);
-  const error = areHidden ? [] : origin.error.split(VARIABLE);
-  const place = `${origin.reason}\n${origin.workflowName}\n${constantOf(step)}`;
-  const key = `${place}\n${constantOf(error)}`;
+  const { step, error, place, key } = keyOf(origin, areHidden);
   const at = origin.closedAt ?? 0;
   const group = groups.get(key) ?? {
     key,
@@ -315,6 +313,24 @@ function addTo(
   group.lastFailedAt = Math.max(group.lastFailedAt, at);
   merge(group.step, step);
   merge(group.error, error);
+}
+
+type Origin = Pick<Member, "reason" | "workflowName" | "step" | "error">;
+
+function keyOf(
+  origin: Origin,
+  areHidden: boolean,
+): Pick<Group, "step" | "error" | "place" | "key"> {
+  const step = (origin.step ?? "").split(VARIABLE);
+  const error = areHidden ? [] : origin.error.split(VARIABLE);
+  const place = `${origin.reason}\n${origin.workflowName}\n${constantOf(step)}`;
+  return { step, error, place, key: `${place}\n${constantOf(error)}` };
+}
+
+/** True if an error belongs to the cause with this id, or with this first half of one. */
+export function hasCause(origin: Origin, id: string): boolean {
+  const { place, key } = keyOf(origin, false);
+  return `${shortHash(place)}-${shortHash(key)}`.startsWith(id);
 }
 
 function constantOf(parts: readonly string[]): string {

@@ -6,6 +6,7 @@ import type { RunSummary, StepWait } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
+import { isGraph } from "../../model/base/names.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { AttemptProgress } from "../attempt/step-attempt.ts";
 import type { RunExecutor } from "../execution/executor.ts";
@@ -51,6 +52,11 @@ export class RunStatusReader {
   /** Whether this node has a definition. */
   isRegistered({ name, version }: { readonly name: string; readonly version: number }): boolean {
     return this.#registry.get(name, version) !== undefined;
+  }
+
+  /** True if this node has the definition of a run, and it is a graph. */
+  isGraph(run: Pick<ActiveRun, "workflowName" | "workflowVersion">): boolean {
+    return isGraph(this.#registry.get(run.workflowName, run.workflowVersion));
   }
 
   /** Returns what an active run waits for on this node; null if it is not active. */

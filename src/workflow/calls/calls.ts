@@ -83,6 +83,7 @@ import {
   startAnswer,
   waitTimedOut,
 } from "./call-answers.ts";
+import { settleDeadLetters } from "./dead-letters.ts";
 import {
   type Deletion,
   deleteRuns,
@@ -123,7 +124,7 @@ interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly engine: QueryCallsOptions["engine"] & {
     retry(run: RunName): boolean;
     awaitsStep(run: ActiveRun, key: string): boolean;
-    readonly runStatus: Pick<RunStatusReader, "blockingError" | "inspect">;
+    readonly runStatus: Pick<RunStatusReader, "blockingError" | "inspect" | "isGraph">;
   };
 }
 
@@ -385,12 +386,18 @@ export class GroupCalls implements WorkflowService {
     if (wasBlockedFork) await engine.runStatus.inspect(run);
     const mismatch = reader.mismatchOf(run);
     if (mismatch !== null) throw mismatch;
-    if (!hasSteps) return;
-    const requestId = this.#requestId(bounds);
-    await this.#control(
-      { type: "Resume", ...target, requestId, reason: "", onlySteps: true },
-      bounds,
-    );
+    if (hasSteps) {
+      const requestId = this.#requestId(bounds);
+      await this.#control(
+        { type: "Resume", ...target, requestId, reason: "", onlySteps: true },
+        bounds,
+      );
+    }
+    // The state may not have a dead letter yet, and this node may not have the graph.
+    const isGraph = engine.runStatus.isGraph(run) || reader.statusSummary(run)?.deadLetters;
+    if (!isGraph || run.status !== "running") return;
+    if ((await engine.runStatus.inspect(run)).waitingFor === "blocked") return;
+    await settleDeadLetters(this, { target, action: "retry" }, bounds);
   }
 
   events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer> {

@@ -4,20 +4,23 @@
  *
  * Caveat: a run that is blocked only on another node is not detected.
  */
+
 import type { LookCounts, LookReason } from "../../api/description.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { debtOf } from "../../machine/owed.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
-import type { Command, Failure } from "../../model/commands/command.ts";
+import { type Command, DEAD_LETTERS_KEY, type Failure } from "../../model/commands/command.ts";
 import { isPublished } from "../../model/commands/published.ts";
 import type { ListingScan } from "../../model/run-listing.ts";
 import { runAt } from "../../model/run-query.ts";
 import { isOpenFailure } from "../../model/run-record.ts";
 import { statusKey } from "../../model/state/state-keys.ts";
 import type { StateRow } from "../../model/state/state-reader.ts";
+import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
+import type { DeadLettersNote } from "../execution/executor.ts";
 
 export interface NeedsAttentionOptions {
   readonly machine: Machine;
@@ -65,14 +68,24 @@ export class NeedsAttention {
     if (machine.troubled.exhausted.has(active)) return "paused";
     if (machine.troubled.retrying.has(active)) return "retrying";
     if (machine.troubled.full.has(active)) return "messages";
+    if (machine.troubled.dead.has(active)) return "deadLetter";
     return this.#blocking.has(active) ? "schedule" : null;
   }
 
-  /** Returns the active runs whose first reason is that they block a schedule, or that they are full. */
-  #having(reason: "schedule" | "messages"): ActiveRun[] {
-    const runs =
-      reason === "schedule" ? this.#blocking.keys() : this.#options.machine.troubled.full;
+  /** Returns the active runs with this first reason. */
+  #having(reason: "schedule" | "messages" | "deadLetter"): ActiveRun[] {
+    const { full, dead } = this.#options.machine.troubled;
+    const runs = { schedule: this.#blocking.keys(), messages: full, deadLetter: dead }[reason];
     return [...runs].filter((run) => this.#reasonOfActive(run) === reason);
+  }
+
+  /** Returns what the leader has recorded about a graph's dead letters; undefined if it has none. */
+  deadLettersOf(run: RunView): DeadLettersNote | undefined {
+    const { machine } = this.#options;
+    const active = run.status === "running" ? machine.activeRun(run.workflowId) : undefined;
+    if (active === undefined || !machine.troubled.dead.has(active)) return undefined;
+    const note = machine.operation(run, DEAD_LETTERS_KEY)?.lastHeartbeat;
+    return note ? (decodeWithoutTypes(note, DEAD_LETTERS_KEY) as DeadLettersNote) : undefined;
   }
 
   /** Describes the error that causes the reason. */
@@ -83,6 +96,7 @@ export class NeedsAttention {
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
     if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
+    if (reason === "deadLetter") return this.deadLettersOf(run)?.lastError ?? null;
     if (reason === "compensation") return "A compensation has failed, so its saga is not undone";
     if (reason === "messages")
       return run.status === "running"
@@ -108,6 +122,7 @@ export class NeedsAttention {
       blocked: 0,
       paused: 0,
       retrying: 0,
+      deadLetter: this.#having("deadLetter").length,
       schedule,
       compensation,
       messages: owing.size - compensation + this.#having("messages").length,
@@ -177,6 +192,7 @@ export class NeedsAttention {
     yield* exhausted;
     yield* retrying;
     yield* this.#having("messages");
+    yield* this.#having("deadLetter");
     yield* this.#having("schedule");
     for (const run of runStatus.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;

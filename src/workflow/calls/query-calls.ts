@@ -23,7 +23,7 @@ import { takesLink } from "../../machine/calls.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import { GRAPH_VENDOR } from "../../model/base/names.ts";
+import { GRAPH_QUERIES, isGraph } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Failure, Outcome, SeqRange } from "../../model/commands/command.ts";
 import { failureFromWire, failureToWire } from "../../model/commands/failure-wire.ts";
@@ -339,7 +339,7 @@ export class QueryCalls {
   emitLastGraphEvents(run: ActiveRun, progress: RunProgress): void {
     const { registry, settings, applyLoop, logger } = this.#options;
     const definition = registry.get(run.workflowName, run.workflowVersion);
-    if (definition?.input?.["~standard"].vendor !== GRAPH_VENDOR) return;
+    if (definition === undefined || !isGraph(definition)) return;
     if (settings.graphEvents === undefined || !hasGraphListener(settings.graphEvents)) return;
     const name = { workflowId: run.workflowId, runNumber: run.runNumber };
     const replay = async (): Promise<void> => {
@@ -378,6 +378,7 @@ export class QueryCalls {
         return encodePayload(ranges, { field: UNHANDLED, limitBytes: Infinity });
       });
     }
+    if (sent.type === "query" && sent.name === GRAPH_QUERIES.state) return this.#stateOf(run, sent);
     const schema = this.#schemaOf(run, sent);
     const field = `input of ${sent.type === "query" ? "query" : "update"} ${JSON.stringify(sent.name)}`;
     const input = schema && (await this.#validated({ schema, field }, sent.input));
@@ -389,6 +390,35 @@ export class QueryCalls {
         ? answerQuery(executor, question, mayWait)
         : validateUpdate(executor, question, input !== undefined),
     );
+  }
+
+  /** Returns the state of a graph. If the input or the graph's answer is the index of an event, replays the run up to there. */
+  async #stateOf(run: RunView, question: Question): Promise<OwnAnswer> {
+    const { registry, settings } = this.#options;
+    const definition = registry.get(run.workflowName, run.workflowVersion);
+    const read = (executor: RunExecutor): Uint8Array => answerQuery(executor, question);
+    let index = decodePayload(question.input, "after");
+    if (typeof index !== "number" || definition === undefined || !isGraph(definition)) {
+      const own = await this.#ask(run, question, read);
+      if (own.type !== "answered" || own.answer.length === 0 || definition === undefined)
+        return own;
+      index = decodePayload(own.answer, "state");
+      if (typeof index !== "number") return own;
+    }
+    const events = untilLastPause(await this.#eventsOf(run));
+    const replayed = new ReplayedRun({
+      ...this.#options,
+      settings: { ...settings, verifyDeterminism: "off" },
+      run: asActive(run),
+      definition,
+    });
+    try {
+      await replayed.feed(events.slice(0, Math.max(0, index) + 1));
+      await replayed.afterTurn();
+      return { type: "answered", answer: read(replayed.executor) };
+    } finally {
+      replayed.close();
+    }
   }
 
   async #querySettlement(run: RunView, question: Question): Promise<OwnAnswer> {

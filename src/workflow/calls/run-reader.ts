@@ -24,6 +24,7 @@ import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { RunStart } from "../../model/commands/command.ts";
 import {
   type Command,
+  DEAD_LETTERS_KEY,
   INHERITED_CHILD_PREFIX,
   QUEUE_SLOT_KEY,
   type QueueEntry,
@@ -104,6 +105,9 @@ interface SearchOptions {
 
 /** An ended run has nothing to inspect. */
 const ENDED: RunInspection = { waitingFor: null, blockingError: null, keys: [] };
+/** The keys with which a graph waits for its nodes, and for the `canStart` of a registered one. */
+const INTERPRETER_WAIT = /^(end#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
+const GATE = /^canStart#\d+\/step:/;
 /** Maximum number of events in one answer. */
 const EVENTS_MAX = 1000;
 /** An answer ends with the event that reaches this size, so that a large history is never in memory at once. */
@@ -470,6 +474,7 @@ export class RunReader {
     const needsLook = needsAttention.reasonOf(run);
     const pause = this.#pauseOf(run);
     const dismissal = this.#dismissalOf(run);
+    const dead = needsAttention.deadLettersOf(run);
     return {
       workflowId,
       runNumber,
@@ -482,6 +487,7 @@ export class RunReader {
       needsLook,
       rootCause: needsAttention.rootCauseOf(run, dismissal === null ? needsLook : "failed"),
       ...(dismissal && { dismissal }),
+      ...(dead && { deadLetters: { count: dead.count, nodeName: dead.nodeName } }),
       startedAt,
       closedAt,
       historyLength,
@@ -556,20 +562,27 @@ export class RunReader {
 
   #pending(run: RunView, keys: readonly string[]): PendingOperation[] {
     const { machine } = this.#options.applyLoop;
-    const known = new Set(keys);
+    const isOfGraph = this.#options.runStatus.isGraph(run);
+    const known = new Set(isOfGraph ? keys.filter((key) => !INTERPRETER_WAIT.test(key)) : keys);
     // A run may have thousands of children, and their rows have nothing to add.
     const children = new Set<string>();
     for (const { key, child } of machine.pendingOperations(run)) {
       // The queue entry of an admitted run is not something that it waits for.
-      if (key === QUEUE_SLOT_KEY) continue;
+      if (key === QUEUE_SLOT_KEY || key === DEAD_LETTERS_KEY) continue;
       if (child !== undefined) children.add(key);
       if (child !== undefined || machine.operation(run, key)?.isSettled !== true) known.add(key);
     }
+    const isIdle =
+      isOfGraph &&
+      keys.some((key) => key.startsWith("condition#")) &&
+      [...known].every((key) => key === "$timeout");
+    // Nothing else keeps a graph open.
+    if (isIdle && machine.operation(run, DEAD_LETTERS_KEY) === undefined) known.add("$canStart");
     return [...known].map((key) => {
       const state = children.has(key) ? undefined : machine.operation(run, key);
       return {
         key,
-        kind: kindOf(key),
+        kind: isOfGraph && GATE.test(key) ? "canStart" : kindOf(key),
         attempt: state?.attempt ?? 0,
         nextAttemptAt: state?.deadline ?? null,
         lastError: state?.lastFailure?.message ?? null,

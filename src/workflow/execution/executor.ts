@@ -10,6 +10,7 @@
  * its function has no effect.
  */
 
+import type { DeadLetter } from "../../api/description.ts";
 import { CancelledError, ContextMisuseError, SagaFailedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
@@ -645,6 +646,9 @@ function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
+/** The first dead letter of a graph, and the number of all. */
+export type DeadLettersNote = DeadLetter & { readonly count: number };
+
 /** The dispatcher's notes on one executor. Followers do not use them. */
 class DispatchNotes {
   /** Term in which the run's end was proposed. */
@@ -655,6 +659,8 @@ class DispatchNotes {
   queue: Operation[] | null = null;
   /** What all operations of the run wait for: the commit of its end, or of a verdict. */
   waitsFor: "ending" | "decision" | null = null;
+  /** Set while the state may not reflect a graph's dead letters. */
+  declare readDeadLetters: (() => DeadLettersNote | null) | undefined;
 }
 
 /**

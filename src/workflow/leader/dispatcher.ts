@@ -36,6 +36,7 @@ import type { Registry } from "../execution/registry.ts";
 import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { Backlog } from "./backlog.ts";
 import { ChildAdoptions, childCancels, needsAdoption } from "./children.ts";
+import { noteDeadLetters } from "./dead-letters.ts";
 import { Drains } from "./drains.ts";
 import { FailureLog } from "./failure-log.ts";
 import type { OwnAttempt } from "./long-attempts.ts";
@@ -352,6 +353,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Proposes the run's end or its verdicts if it has any. Then offers the queued operations and the new ones to the gate. */
   #dispatch(slot: RunSlot, executor: RunExecutor, created: Iterable<Operation>): void {
     const { signals, lead, operations } = executor;
+    if (lead.readDeadLetters !== undefined) noteDeadLetters(slot, executor, this);
     const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) lead.waitsFor = "ending";
     else {

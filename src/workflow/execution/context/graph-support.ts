@@ -15,7 +15,7 @@ import { INHERITED_CHILD_PREFIX, type Outcome } from "../../../model/commands/co
 import { failureOf, isInstance } from "../../../model/failure.ts";
 import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
-import type { RunExecutor } from "../executor.ts";
+import type { DeadLettersNote, RunExecutor } from "../executor.ts";
 import type { Operation } from "../operation.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
@@ -136,6 +136,21 @@ export class GraphSupport {
     const key = `${countedAs("condition", name)}#0`;
     return this.#executor.create({ key, name, scope, work: { type: "verdict", decide }, calledAt })
       .promise;
+  }
+
+  /** Index of the last event consumed. */
+  get eventIndex(): number {
+    return this.#executor.consumedThrough;
+  }
+
+  /** Returns the run's pending operations. */
+  pending(): Iterable<Operation> {
+    return this.#executor.pending();
+  }
+
+  /** Has the leader call `read` after this turn, and record its result in the state. */
+  noteDeadLetters(read: () => DeadLettersNote | null): void {
+    this.#executor.lead.readDeadLetters = read;
   }
 
   /** Key of the operation that was created last. */

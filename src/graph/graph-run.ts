@@ -1,0 +1,75 @@
+/** The handle of a graph run, for the runtime and for the client. */
+import type { HistoryEvent } from "../api/description.ts";
+import type { GraphExecution, GraphRun, GraphSnapshot, GraphStatus } from "../api/graph.ts";
+import { optionsObject } from "../api/options.ts";
+import type { WorkflowRun } from "../api/run.ts";
+import { GRAPH_QUERIES } from "../model/base/names.ts";
+import type { GraphReport } from "./graph-report.ts";
+import { refuse } from "./refuse.ts";
+
+/** Returns the handle of a graph run. It reads the graph's status by querying the run. */
+export function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
+  return {
+    workflowId: run.workflowId,
+    started: run.started,
+    waitForCompletion: (options) => run.waitForCompletion(options),
+    getStatus: () => statusOf(run),
+    getState: async (options) => {
+      const { after } = optionsObject("getState", options, { known: ["after"] });
+      return (await run.query(GRAPH_QUERIES.state, after)) as GraphSnapshot<State>;
+    },
+    describe: async (options) => {
+      const { format } = optionsObject("describe", options, { known: ["format"] });
+      if (format !== "mermaid") refuse("describe.format", '"mermaid"', format);
+      return (await run.query(GRAPH_QUERIES.drawing)) as string;
+    },
+    pause: (options) => run.pause(options),
+    resume: (options) => run.resume(options),
+    stop: () => run.cancel(),
+    retryNode: (id) => run.signal("retryNode", id),
+    discardNode: (id) => run.signal("discardNode", id),
+    subscribe: () => eventsOf(run),
+  };
+}
+
+/** Follows the history of a run, and of the runs that it continues as. */
+async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, undefined> {
+  for (let isLast = false; !isLast; ) {
+    isLast = true;
+    for await (const event of run.history({ follow: true })) {
+      isLast = event.type !== "RunContinueAsNew";
+      yield event;
+    }
+  }
+}
+
+async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<State>> {
+  const { workflowId, status, pausedAt, pauseReason } = await run.describe();
+  const answer = (await run.query(GRAPH_QUERIES.status, status !== "running")) as GraphReport;
+  const { executed, executing, nodes: _nodes, ...report } = answer;
+  return {
+    ...report,
+    workflowId,
+    status,
+    pausedAt,
+    pauseReason,
+    state: report.state as State,
+    executed: await executedOf(run, executed),
+    executing: executing.map(({ nodeName }) => nodeName),
+  };
+}
+
+/** Queries the first `count` executions page by page. Later ones are not part of the status that was read. */
+async function executedOf(run: WorkflowRun, count: number): Promise<GraphExecution[]> {
+  const executed: GraphExecution[] = [];
+  while (executed.length < count) {
+    const page = (await run.query(
+      GRAPH_QUERIES.executed,
+      executed.length,
+    )) as readonly GraphExecution[];
+    // The run has continued as new meanwhile.
+    if (page.length === 0) break;
+    executed.push(...page);
+  }
+  return executed.slice(0, count);
+}

@@ -1,0 +1,78 @@
+/** Retries and discards the dead letters of graphs, and finds those that an older version has left. */
+import { eachConcurrently } from "../../api/bulk.ts";
+import type { DeadLetter } from "../../api/description.ts";
+import type { CallBounds, RunTarget, WorkflowService } from "../../api/service.ts";
+import { HandlerNotFoundError } from "../../errors/index.ts";
+import { GRAPH_QUERIES } from "../../model/base/names.ts";
+import { rulesOf } from "../../model/base/replay-rules.ts";
+import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
+import { isRecordedAsSuspended } from "../cache/eviction.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
+import { signalRequestId } from "../execution/context/send-ids.ts";
+import { readStart } from "../leader/run-ends.ts";
+
+const CONCURRENCY = 16;
+
+/** What to do with which dead letters of a run. */
+export interface DeadLetterRequest {
+  readonly target: RunTarget;
+  readonly action: "retry" | "discard";
+  /** @defaultValue all */
+  readonly matches?: ((letter: DeadLetter) => boolean) | undefined;
+}
+
+/** Sends a signal for each dead letter, which a run of any replay rules understands. Resolves with their number. */
+export async function settleDeadLetters(
+  calls: Pick<WorkflowService, "query" | "signal">,
+  { target, action, matches = () => true }: DeadLetterRequest,
+  bounds: CallBounds,
+): Promise<number> {
+  const encoded = (value: unknown): Uint8Array =>
+    encodePayload(value, { field: action, limitBytes: Infinity });
+  const all: DeadLetter[] = [];
+  try {
+    for (let known = -1; known < all.length; ) {
+      known = all.length;
+      const request = { name: GRAPH_QUERIES.deadLetters, input: encoded(known) };
+      const page = await calls.query(target, request, bounds);
+      all.push(...(decodePayload(page, action) as DeadLetter[]));
+    }
+  } catch (error) {
+    // The run is no graph, or has not started executing.
+    if (!(error instanceof HandlerNotFoundError)) throw error;
+  }
+  const chosen = all.filter(matches);
+  await eachConcurrently(chosen.values(), CONCURRENCY, ({ id }) => {
+    const signal = { name: `${action}Node`, payload: encoded(id), signalId: null };
+    const requestId = bounds.requestId && signalRequestId(`${bounds.requestId.join()} ${id}`);
+    // These signals can make a long graph continue as new.
+    return calls.signal({ ...target, follow: true }, signal, { ...bounds, requestId });
+  });
+  return chosen.length;
+}
+
+/**
+ * Loads the suspended graphs of older replay rules that keep dead letters, one at a time, so that the leader records those. An older
+ * version did not, and nothing else would load such a run.
+ */
+export async function loadOlderGraphs(
+  { applyLoop, scheduler }: { readonly applyLoop: ApplyLoop; readonly scheduler: Scheduler },
+  runStatus: Pick<RunStatusReader, "isGraph" | "inspect">,
+  definition: { readonly name: string; readonly version: number },
+): Promise<void> {
+  const { dispatchTerm: term, machine } = applyLoop;
+  const { name: workflowName, version: workflowVersion } = definition;
+  if (term === null || !runStatus.isGraph({ workflowName, workflowVersion })) return;
+  const isOwn = (run: { workflowName: string; workflowVersion: number }): boolean =>
+    run.workflowName === workflowName && run.workflowVersion === workflowVersion;
+  for (const run of [...machine.activeRuns()].filter(isOwn)) {
+    await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
+    if (applyLoop.dispatchTerm !== term) return;
+    if (machine.activeRun(run.workflowId) !== run || !isRecordedAsSuspended(run)) continue;
+    const { rules, input } = readStart(applyLoop.overlay, run);
+    if (!rulesOf(rules).notesDeadLetters && Buffer.from(input).includes('"keepsDeadLetters":true'))
+      await runStatus.inspect(run);
+  }
+}
