@@ -1,4 +1,5 @@
 /** Runs one benchmark. `npm run bench -- --help` lists them. */
+
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { measureBacklog } from "./backlog.ts";
@@ -12,6 +13,7 @@ import { measureDisk } from "./disk.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
+import { measureGraphPage } from "./graph-page.ts";
 import { runHistory } from "./history.ts";
 import { measureLargeValues } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
@@ -51,6 +53,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --opening 10000                             opening a node with that many runs
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
+  --graph-page 10000                          opening a graph with that many executions, in Chromium
   --dashboard 100000                          all requests of the dashboard to a node with that many runs
   --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
@@ -91,6 +94,7 @@ const { values, positionals } = parseArgs({
     opening: { type: "string" },
     loading: { type: "string" },
     page: { type: "string" },
+    "graph-page": { type: "string" },
     dashboard: { type: "string" },
     backup: { type: "string" },
     counts: { type: "boolean" },
@@ -180,6 +184,7 @@ const SIZED = [
   { option: "opening", min: 1, measure: measureOpening },
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
+  { option: "graph-page", min: 100, measure: measureGraphPage },
   { option: "dashboard", min: 100, measure: measureDashboard },
   { option: "backup", min: 1, measure: measureBackup },
 ] as const;

@@ -1,78 +1,106 @@
 /**
- * A graph that reads a document: its pages are read side by side, a person approves the whole, and it is
- * published. Each node names the next ones; `review` joins the pages.
+ * A graph that processes a document: its pages are read in parallel, a person reviews the text, and it is
+ * published. The scanner jams on page 4, which becomes a dead letter until an operator retries it.
  *
- *   npx tsx examples/06-documents.ts
+ *   npx tsx examples/06-documents.ts               # the program is operator and reviewer
+ *   npx tsx examples/06-documents.ts --dashboard   # you are, in a browser; Ctrl-C ends it
  */
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { defineGraph, WorkflowRuntime } from "raftwork";
+import { defineGraph, signal, WorkflowRuntime } from "raftwork";
+import { serve } from "raftwork/server";
+import { z } from "zod";
+
+const TEXTS = [
+  "Annual report",
+  "Sales grew by 6 %.",
+  "Costs fell by 2 %.",
+  "We opened two shops.",
+  "Next year: a third shop.",
+  "Signed by the board",
+];
+let jams = 2;
+
+async function scan(file: string, page: number): Promise<string> {
+  await delay(20 + ((page * 37) % 60));
+  if (page === 4 && jams > 0) {
+    jams -= 1;
+    throw new Error(`the scanner jammed on ${file}`);
+  }
+  console.log(`read page ${page}`);
+  return TEXTS[page - 1] ?? "";
+}
 
 /** The state that the nodes share. */
 interface Doc {
-  readonly url: string;
-  readonly texts: Readonly<Record<string, string>>;
-  readonly publishedAt?: string;
+  file: string;
+  texts: Record<string, string>;
+  link?: string;
 }
 
 /** The config of each node. */
 interface Nodes {
-  extract: void;
+  split: void;
   read: { page: number };
   review: void;
   publish: void;
 }
 
-const PAGES = 6;
+const declared = { signals: { verdict: signal(z.object({ isApproved: z.boolean() })) } };
 
-const documents = defineGraph<Doc, Nodes>({
+const documents = defineGraph<Doc, Nodes, typeof declared>({
   name: "documents",
   version: 1,
-  start: "extract",
-  joins: { review: ["read"] },
+  start: "split",
+  ...declared,
+  joins: { review: ["split", "read"] },
   reducers: { texts: (all, more) => ({ ...all, ...more }) },
+  onNodeFailure: "deadLetter",
   nodes: {
-    extract: (ctx, { url }) => {
-      console.log(`${url} has ${PAGES} pages`);
-      const pages = Array.from({ length: PAGES }, (_, at) => at + 1);
-      return { nextNodes: pages.map((page) => ctx.next("read", { page })) };
-    },
+    split: (ctx) => ({ nextNodes: [1, 2, 3, 4, 5, 6].map((page) => ctx.next("read", { page })) }),
     read: {
       concurrency: 3,
-      retry: { maximumAttempts: 3 },
-      execute: async ({ attempt }, _state, { page }) => {
-        await delay(20 + ((page * 37) % 60));
-        if (page === 4 && attempt === 1) throw new Error("the scanner is busy");
-        console.log(`read page ${page}`);
-        return { update: { texts: { [`page ${page}`]: `text of page ${page}` } } };
-      },
+      retry: { maximumAttempts: 2 },
+      execute: async (_ctx, { file }, { page }) => ({
+        update: { texts: { [page]: await scan(file, page) } },
+      }),
     },
     review: {
       // Durable code: it may wait for days, and over restarts.
-      flow: async (ctx, { texts }) => {
-        ctx.logger.info({ pages: Object.keys(texts).length }, "waiting for a review");
-        const isApproved = await ctx.waitForSignal<boolean>("reviewed", { timeout: "7d" });
-        return { nextNodes: isApproved === true ? [ctx.next("publish")] : [] };
+      flow: async (ctx) => {
+        const verdict = await ctx.waitForSignal("verdict", { timeout: "7d" });
+        return { nextNodes: verdict?.isApproved ? [ctx.next("publish")] : [] };
       },
     },
-    publish: (_ctx, { url }) => ({ update: { publishedAt: `https://example.com/${url}` } }),
+    publish: (ctx, { file }) => ({
+      update: { link: `https://example.com/${ctx.metadata["tenant"]}/${file}` },
+    }),
   },
 });
 
 const dataDir = await mkdtemp(join(tmpdir(), "raftwork-documents-"));
 const runtime = await WorkflowRuntime.open({ dataDir, workflows: [documents] });
-
 const run = await runtime.startWorkflow(
   documents,
-  { initialState: { url: "report.pdf", texts: {} } },
-  { workflowId: "report" },
+  { initialState: { file: "report.pdf", texts: {} } },
+  { workflowId: "report", metadata: { tenant: "acme" } },
 );
-// The person who reviews. A signal that comes early waits for the node.
-await run.signal("reviewed", true);
 
-const end = await run.waitForCompletion();
-console.log(`published ${Object.keys(end.texts).length} pages at ${end.publishedAt}`);
+if (process.argv.includes("--dashboard")) {
+  const server = await serve(runtime, { port: 0 });
+  console.log(`open ${server.url}?run=report`);
+  await once(process, "SIGINT");
+  await server.close();
+} else {
+  while ((await run.describe()).needsLook !== "deadLetter") await delay(100);
+  await run.retry();
+  // A signal that comes early waits for its node.
+  await run.signal("verdict", { isApproved: true });
+  const end = await run.waitForCompletion();
+  console.log(`published ${Object.keys(end.texts).length} pages at ${end.link}`);
+}
 await runtime.close();
 await rm(dataDir, { recursive: true, force: true });

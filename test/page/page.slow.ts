@@ -212,7 +212,7 @@ test("a graph run is drawn as its graph", async () => {
   const graph = page.getByRole("region", { name: "Graph" });
   await graph.getByRole("button", { name: "translate, done, 5 times" }).click();
   await page.getByRole("heading", { name: /^translate \{"page":\d\} done$/ }).waitFor();
-  await graph.getByRole("button", { name: "review, running" }).waitFor();
+  await graph.getByRole("button", { name: "review, waiting" }).waitFor();
   await runtime.getRun("catalogue-spring").signal("reviewed", true);
   await graph.getByRole("button", { name: "publish, done" }).waitFor();
   await page.keyboard.press("g");

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
 import { serve } from "raftwork/server";
 import { openBrowser } from "./browser.ts";
+import { startDocuments } from "./documents-example.ts";
 import { research } from "./office.ts";
 import { account, fillShop, openShop, orderOf, place } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
@@ -23,7 +24,7 @@ const to = fileURLToPath(new URL("../../docs/images/", import.meta.url));
 
 interface Picture {
   readonly name: string;
-  /** Appended to the server's URL. */
+  /** Relative to the server's URL. */
   readonly address: string;
   readonly isPhone?: true;
   /** The screenshot is taken once this is on the page. */
@@ -51,7 +52,7 @@ async function take(picture: Picture): Promise<void> {
   const viewport = isPhone ? { width: 390, height: 844 } : { width: 1440, height: 960 };
   const context = await browser.newContext({ viewport, deviceScaleFactor: 1.5 });
   const page = await context.newPage();
-  await page.goto(server.url + address);
+  await page.goto(new URL(address, server.url).href);
   await page.locator(sign).first().waitFor();
   await page.evaluate(() => document.fonts.ready);
   await prepare?.(page);
@@ -90,7 +91,10 @@ await take({
   isPhone: true,
   sign: ".timeline .line",
 });
-await take({ name: "dashboard-graph", address: "?run=catalogue-spring", sign: ".graph button" });
+{
+  await using example = await startDocuments();
+  await take({ name: "dashboard-graph", address: example.url, sign: ".graph .failed" });
+}
 await take({
   name: "dashboard-marks",
   address: "?run=order-48209&show=failed",

@@ -16,7 +16,12 @@ export type NodeCounts = Readonly<
 /** A graph run at one moment. */
 export interface GraphRun extends DrawnGraph {
   readonly counts: ReadonlyMap<string, NodeCounts>;
+  readonly state: unknown;
+  /** Keys of the state that do not fit into a response. */
+  readonly omittedKeys?: readonly string[] | undefined;
 }
+
+type Status = Pick<GraphRun, "state" | "omittedKeys"> & { nodes: [string, NodeCounts][] };
 
 /** Number of entries in a full response to `raftwork:configs`. */
 const CONFIGS_PAGE = 1000;
@@ -50,6 +55,35 @@ export function configOf(key: string | null): string {
   return (execution && configs.value.get(execution.name)?.[execution.count]) ?? "";
 }
 
+/** Sends one of the queries that graphs answer. */
+export function queryGraph<T>(
+  { workflowId, runNumber }: Pick<RunAnswer, "workflowId" | "runNumber">,
+  name: string,
+  input?: unknown,
+): Promise<T> {
+  const path = runPath(workflowId, `/queries/${pathPart(`raftwork:${name}`)}`);
+  return sendQuery<T>(path, { run: runNumber }, input);
+}
+
+/** Returns the checkpoint of a node in the words in which the node returned it; any other value unchanged. */
+export function asReturned(key: string | null, value: unknown): unknown {
+  if (!/^step:[^/]*$/.test(key ?? "") || !isGraph.value || !("seen" in Object(value))) return value;
+  const { changes, written, next, data } = value as {
+    changes?: [path: string[], value?: unknown][];
+    written?: [string, unknown][];
+    next?: { delayMs?: number; isGated?: true }[];
+    data?: unknown;
+  };
+  return {
+    ...(changes && {
+      changed: Object.fromEntries(changes.map(([path, to = null]) => [path.join("."), to])),
+    }),
+    ...(written && { update: Object.fromEntries(written) }),
+    ...(next && { nextNodes: next.map(({ isGated: _isGated, ...node }) => node) }),
+    ...(data !== undefined && { data }),
+  };
+}
+
 /** Keeps the graph of the open run up to date until the returned function is called. Call it once per run. */
 export function watchGraph(): () => void {
   const known = new Map<string, string[]>();
@@ -57,16 +91,13 @@ export function watchGraph(): () => void {
   let isStopped = false;
   let isLoading = false;
   let next: RunAnswer | null = null;
-  const load = async ({ workflowId, runNumber, status }: RunAnswer): Promise<void> => {
-    const query = <T>(name: string, input?: unknown): Promise<T> => {
-      const path = runPath(workflowId, `/queries/${pathPart(`raftwork:${name}`)}`);
-      return sendQuery<T>(path, { run: runNumber }, input);
-    };
-    const [{ nodes }, drawing] = await Promise.all([
-      query<{ nodes: [string, NodeCounts][] }>("status", status !== "running"),
-      query<string>("drawing"),
-    ]);
-    if (!isStopped) graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes) };
+  const load = async (open: RunAnswer): Promise<void> => {
+    const query = <T>(name: string, input?: unknown): Promise<T> => queryGraph(open, name, input);
+    const hasEnded = open.status !== "running";
+    const { nodes, state, omittedKeys } = await query<Status>("status", hasEnded);
+    const drawing = await query<string>("drawing", hasEnded ? "ended" : "running");
+    if (!isStopped)
+      graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes), state, omittedKeys };
     for (let isFull = true; isFull; ) {
       const page = await query<[name: string, config: string][]>("configs", knownCount);
       if (isStopped) return;

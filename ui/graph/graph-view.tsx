@@ -1,8 +1,8 @@
 /** Draws a graph run: its nodes by depth, and the edges between them. */
 import { useSignal } from "@preact/signals";
-import { useEffect, useLayoutEffect } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { navigate } from "../app/address.ts";
-import { events, selectedEvent } from "../runs/open-run.ts";
+import { events, run, selectedEvent } from "../runs/open-run.ts";
 import { textWidth } from "../runs/text-width.ts";
 import { TimelineView } from "../runs/timeline-view.tsx";
 import {
@@ -29,8 +29,11 @@ const STATES = [
   ["waiting", "waits"],
   ["abandoned", "abandoned"],
 ] as const;
+/** The waits of executions that do not count as executing. */
+const BEFORE_START = new Set(["delay", "canStart", "concurrency", "join"]);
 /** If the graph has not loaded after this time, the timeline is shown instead. */
-const WAIT_MS = 2000; /** Screen reader labels of the states whose CSS class is not the word to read out. */
+const WAIT_MS = 2000;
+/** Screen reader labels of the states whose CSS class is not the word to read out. */
 const STATE_LABELS: Readonly<Record<string, string>> = { works: "running", waits: "waiting" };
 
 /** Shows the graph or the timeline of one graph run. The layout code is loaded with the first graph. */
@@ -83,7 +86,14 @@ export function GraphView() {
 function summaryOf({ name, started }: DrawnNode, graph: GraphRun): { state: string; text: string } {
   const counts = graph.counts.get(name);
   const present = OUTCOMES.filter((outcome) => (counts?.[outcome] ?? 0) > 0);
-  const [, state = "done"] = STATES.find(([outcome]) => present.includes(outcome)) ?? [];
+  // A join has no execution until it starts.
+  const [, found = counts === undefined ? "waits" : "done"] =
+    STATES.find(([outcome]) => present.includes(outcome)) ?? [];
+  const isIdle = run.value?.graph?.waits.some(
+    ({ nodeName, waitsFor, count }) =>
+      nodeName === name && !BEFORE_START.has(waitsFor) && count >= (counts?.executing ?? 0),
+  );
+  const state = found === "works" && isIdle === true ? "waits" : found;
   const isMixed = present.includes("failed") || present.includes("abandoned");
   if (!isMixed) return { state, text: started > 1 ? `× ${started}` : "" };
   return { state, text: present.map((outcome) => `${counts?.[outcome]} ${outcome}`).join(", ") };
@@ -91,8 +101,17 @@ function summaryOf({ name, started }: DrawnNode, graph: GraphRun): { state: stri
 
 function Graph({ graph, layout }: { readonly graph: GraphRun; readonly layout: Layout }) {
   const { width, height, nodes, paths } = layout;
+  const ref = useRef<HTMLElement>(null);
+  const withState = (state: string): PlacedNode | undefined =>
+    nodes.find((node) => node.name !== "" && summaryOf(node, graph).state === state);
+  const current = withState("failed") ?? withState("works") ?? withState("waits");
+  const middle = current && current.x + current.width / 2;
+  // A narrow screen shows only a part of the graph.
+  useLayoutEffect(() => {
+    if (middle !== undefined) ref.current?.scrollTo({ left: middle - ref.current.clientWidth / 2 });
+  }, [middle]);
   return (
-    <section class="graph" aria-label="Graph" tabIndex={0}>
+    <section ref={ref} class="graph" aria-label="Graph" tabIndex={0}>
       <div style={{ width: `${width}px`, height: `${height}px` }}>
         <svg width={width} height={height} aria-hidden="true">
           {paths.map(({ path, tip, count, middle }) => (

@@ -18,7 +18,10 @@ const toolInputs = computed(() => toolInputsOf(events.value));
 
 /** Describes an event of the open run. */
 export function textOfEvent(event: HistoryEventAnswer): string {
-  const { key } = event;
+  const { type, key, value } = event;
+  const action =
+    type === "Signal" && run.value?.isGraph ? /^(retry|discard)Node$/.exec(key ?? "") : null;
+  if (action !== null) return `${action[1]} ${typeof value === "string" ? value : "a node"}`;
   const child = run.value?.children.find((one) => one.key === key);
   return eventText(event, child?.workflowId ?? toolInputs.value.get(key ?? "") ?? configOf(key));
 }

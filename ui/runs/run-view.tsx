@@ -10,6 +10,8 @@ import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
 import { isGraph } from "../graph/graph-run.ts";
 import { GraphView } from "../graph/graph-view.tsx";
+import { GraphWaits } from "../graph/graph-waits.tsx";
+import { StateView } from "../graph/state-view.tsx";
 import { clockText } from "../parts/clock-text.ts";
 import { Loading, StatusIcon } from "../parts/icons.tsx";
 import { QueuePosition } from "../queues/queue-position.tsx";
@@ -55,6 +57,8 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
         <Actions run={open} />
       </header>
       <StatusBanner run={open} />
+      <GraphWaits key={`waits ${rowKey(open)}`} run={open} />
+      {isGraph.value && <GraphView key={rowKey(open)} />}
       {open.approvals?.map((approval) => (
         <ApprovalCard key={approval.id} run={open} approval={approval} />
       ))}
@@ -64,9 +68,16 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
           <SignalCard key={`${signal.name} ${rowKey(open)}`} run={open} signal={signal} />
         ))}
       <MessagesView key={open.workflowId} run={open} />
-      {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
+      {!isGraph.value && <TimelineView />}
       <div class="details">
-        <VariablesView />
+        {isGraph.value ? (
+          <div class="graph-values">
+            <StateView run={open} />
+            <VariablesView />
+          </div>
+        ) : (
+          <VariablesView />
+        )}
         <HistoryView />
         <ValueView />
       </div>
@@ -184,6 +195,8 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
 function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
   const { mark, text, cause } = summarizeStatus(open, now.value);
   const origin = open.failedBecauseOf;
+  // The list of dead letters has the same error.
+  const isListed = open.needsLook === "deadLetter" && open.graph !== undefined;
   // The cards of approval requests ask the same question.
   if (open.approvals !== undefined && text.startsWith("Asks")) return null;
   return (
@@ -196,7 +209,7 @@ function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
           <QueuePosition key={rowKey(open)} workflowId={open.workflowId} queue={open.queue} />
         )}
       </p>
-      {cause !== null && <code>{cause}</code>}
+      {cause !== null && !isListed && <code>{cause}</code>}
       <StackView stack={open.stack} />
       {origin !== null && (
         <span class="origin">

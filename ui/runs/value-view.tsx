@@ -1,4 +1,5 @@
 /** Shows the value of the selected event. With no selection, shows the run's result or error, or otherwise its input. */
+
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
 import type {
@@ -10,6 +11,7 @@ import type {
 import { errorOfEvent } from "../../src/view/events.ts";
 import { errorText, read, runPath } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
+import { asReturned } from "../graph/graph-run.ts";
 import { prettyText } from "../parts/pretty-text.ts";
 import { textOfEvent } from "./event-notes.ts";
 import { rowKey } from "./feed.ts";
@@ -74,7 +76,7 @@ function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryE
   const { workflowId, runNumber } = of;
   const { index } = event;
   const shown = loaded.value ?? event;
-  const { preview } = shown;
+  const { preview } = shown.given ?? shown;
   const shouldLoad = preview !== undefined && (isAll.value || preview.bytes <= CHARACTERS_SHOWN);
   const isLoading = shouldLoad && problem.value === null;
   useEffect(() => {
@@ -152,10 +154,10 @@ function titleOf(event: HistoryEventAnswer): string {
 }
 
 function textOf(event: HistoryEventAnswer): string {
-  const { value, preview } = event;
+  const { value, preview } = event.given ?? event;
   if (preview !== undefined) return `${preview.text}…`;
   const error = errorOfEvent(event);
   if (error !== null) return error;
-  if (value !== undefined) return prettyText(value);
+  if (value !== undefined) return prettyText(asReturned(event.key, value));
   return run.value?.areValuesHidden === true ? "Values are hidden." : "No value";
 }

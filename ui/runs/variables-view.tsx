@@ -1,14 +1,24 @@
 /** The replicated variables of the open run, now or at the selected event. */
+
 import type { HistoryEventAnswer, ValuePreview } from "../../src/http/answers.ts";
 import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
 import { follow, linkTo, navigate } from "../app/address.ts";
+import { isGraph } from "../graph/graph-run.ts";
 import { events, run, selectedEvent, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
 /** Lists the variables, attributes, memo and metadata. */
 export function VariablesView() {
+  const { variables, variablePreviews } = run.value ?? {};
+  // Few graphs have variables, and the timeline of a large one is expensive.
+  if (isGraph.value && Object.keys({ ...variables, ...variablePreviews }).length === 0)
+    return (
+      <div class="variables">
+        <StartValues />
+      </div>
+    );
   const moment = selectedEvent.value;
   const startedAt = run.value?.startedAt ?? 0;
   const rows = (timeline.value?.variables ?? []).flatMap((variable) => {
@@ -38,10 +48,18 @@ export function VariablesView() {
       </header>
       {rows.length === 0 && <p class="empty">{moment === null ? emptyText : "None yet."}</p>}
       <Values rows={rows} />
+      <StartValues />
+    </section>
+  );
+}
+
+function StartValues() {
+  return (
+    <>
       <ValueSection title="Attributes" values={run.value?.attributes} isSearchable />
       <ValueSection title="Memo" values={run.value?.memo} />
       <ValueSection title="Metadata" values={run.value?.metadata} />
-    </section>
+    </>
   );
 }
 

@@ -106,7 +106,11 @@ async function newestInput(workflow: string): Promise<string | null> {
   const [newest] = runs;
   if (newest === undefined) return null;
   const path = runPath(newest.workflowId, "/history");
-  const { events } = await read<HistoryAnswer>(path, { run: newest.runNumber, from: 0, limit: 1 });
-  const value = events[0]?.value;
-  return value === undefined ? null : JSON.stringify(value, null, 2);
+  for (let run = newest.runNumber; ; run -= 1) {
+    const [first] = (await read<HistoryAnswer>(path, { run, from: 0, limit: 1 })).events;
+    const { value } = first?.given ?? first ?? {};
+    // A long graph continues as new by itself, and only its first run has the caller's input.
+    if (run > 1 && "renewal" in Object(value) && "keepsDeadLetters" in Object(value)) continue;
+    return value === undefined ? null : JSON.stringify(value, null, 2);
+  }
 }
