@@ -29,6 +29,7 @@ const pages = guide.filter((name) => name.endsWith(".md")).sort();
 const programs = [
   "README.md",
   "docs/SKILL.md",
+  "docs/reference/graphs.md",
   ...pages.map((name) => `docs/guide/${name}`),
 ].flatMap(programsOf);
 /** Folders with the public calls. */
