@@ -24,14 +24,12 @@ import { examplesOf, type Program, programsIn, programsOf, root } from "./progra
 
 type AnyRuntime = raftwork.WorkflowRuntime | testing.TestRuntime;
 
-const guide = readdirSync(join(root, "docs/guide"), { recursive: true, encoding: "utf8" });
-const pages = guide.filter((name) => name.endsWith(".md")).sort();
-const programs = [
-  "README.md",
-  "docs/SKILL.md",
-  "docs/reference/graphs.md",
-  ...pages.map((name) => `docs/guide/${name}`),
-].flatMap(programsOf);
+const pages = ["docs/guide", "docs/reference"].flatMap((folder) =>
+  readdirSync(join(root, folder))
+    .filter((name) => name.endsWith(".md"))
+    .map((name) => `${folder}/${name}`),
+);
+const programs = ["README.md", "docs/SKILL.md", ...pages].flatMap(programsOf);
 /** Folders with the public calls. */
 const sources = [
   "src/ai",
