@@ -51,6 +51,33 @@ groups:
           summary: "The data directory of {{ $labels.instance }} has {{ $value | humanize1024 }}B"
           description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
 
+      - alert: RaftworkDiskStalled
+        expr: raftwork_disk_stalled == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has stalled"
+          description: Writes take 10 s or more, and the node is not ready. Repair its volume.
+
+      - alert: RaftworkClockAhead
+        expr: raftwork_clock_ahead_seconds > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is ahead of the cluster"
+          description: Correct it. If most clocks are ahead, timers fire early.
+
+      - alert: RaftworkLogAhead
+        expr: min by (job) (raftwork_log_ahead_seconds) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The log's time is ahead of all clocks"
+          description: Timers for dates fire early. If the clocks are right, make a backup and restore it.
+
       - alert: RaftworkRunsDeletedEarly
         expr: sum by (job) (increase(raftwork_runs_deleted_early_total[1h])) > 0
         labels:

@@ -54,6 +54,6 @@ test("every metric and label in the alert rules is one that a node exports", asy
   expect(tested.filter((series) => !exported.has(series))).toEqual([]);
 
   const named = new Set(read("../../deploy/alerts.yaml").match(/raftwork_\w+/g));
-  expect(named.size).toBe(9);
+  expect(named.size).toBe(12);
   expect(new Set(tested.map((series) => series.split(" ")[0]))).toEqual(named);
 });

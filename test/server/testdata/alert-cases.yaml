@@ -103,6 +103,57 @@ tests:
               summary: "The data directory of a has 9GiB"
               description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
 
+  - name: disk stalled on one node after ten minutes
+    interval: 1m
+    input_series:
+      - series: 'raftwork_disk_stalled{job="shop",instance="a"}'
+        values: 0x10 1x10
+      - series: 'raftwork_disk_stalled{job="shop",instance="b"}'
+        values: 0x20
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftworkDiskStalled, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RaftworkDiskStalled
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, severity: critical }
+            exp_annotations:
+              summary: "The disk of a has stalled"
+              description: Writes take 10 s or more, and the node is not ready. Repair its volume.
+
+  - name: clock ahead on one node after ten minutes
+    interval: 1m
+    input_series:
+      - series: 'raftwork_clock_ahead_seconds{job="shop",instance="a"}'
+        values: 0x10 3600x10
+      - series: 'raftwork_clock_ahead_seconds{job="shop",instance="b"}'
+        values: 0x20
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftworkClockAhead, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RaftworkClockAhead
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, severity: warning }
+            exp_annotations:
+              summary: "The clock of a is ahead of the cluster"
+              description: Correct it. If most clocks are ahead, timers fire early.
+
+  - name: log ahead on one node, and after ten minutes on all
+    interval: 1m
+    input_series:
+      - series: 'raftwork_log_ahead_seconds{job="shop",instance="a"}'
+        values: 3600x20
+      - series: 'raftwork_log_ahead_seconds{job="shop",instance="b"}'
+        values: 0x10 3600x10
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftworkLogAhead, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: RaftworkLogAhead
+        exp_alerts:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations:
+              summary: "The log's time is ahead of all clocks"
+              description: Timers for dates fire early. If the clocks are right, make a backup and restore it.
+
   - name: the limit on the number of runs begins to delete after ten minutes
     interval: 1m
     input_series:
