@@ -99,6 +99,8 @@ export interface ClusterStats extends ClusterInfo {
   readonly members: readonly MemberStats[];
   /** Present while the leader has work that is due and has not moved for `stallTimeout`. */
   readonly stalled?: Stall;
+  /** Present while `retention.runs` deletes runs before their time: the age of the last such run, in ms. */
+  readonly deletedAfterMs?: number;
 }
 
 /** Work that is due and does not move. */

@@ -738,6 +738,8 @@ export interface ClusterAnswer {
   readonly stalled?:
     | { readonly reason: string; readonly description: string; readonly forMs: number }
     | undefined;
+  /** Present while `retention.runs` deletes runs before their time: the age of the last such run, in ms. */
+  readonly deletedAfterMs?: number | undefined;
   /** Present if the log is in a database. `isReachable` is false while the node that responds cannot write to it. */
   readonly database?: { readonly isReachable: boolean } | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */

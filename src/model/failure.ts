@@ -315,7 +315,8 @@ function isObject(value: unknown): value is object {
   return (typeof value === "object" && value !== null) || typeof value === "function";
 }
 
-function read(target: object, key: string): unknown {
+/** Reads a field of any thrown object. Never throws. */
+export function read(target: object, key: string): unknown {
   try {
     return Reflect.get(target, key);
   } catch {

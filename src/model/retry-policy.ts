@@ -3,9 +3,9 @@
  * recomputed.
  */
 import { InvalidArgumentError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
-import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
+import { DURATION_MS_MAX, type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { Random } from "../util/random.ts";
-import { errorOf, failureOf, hasCode, isInstance, matchesError } from "./failure.ts";
+import { errorOf, failureOf, hasCode, isInstance, matchesError, read } from "./failure.ts";
 
 /** How a step is retried. */
 export interface RetryPolicy {
@@ -160,7 +160,7 @@ export function retryDecision(failed: {
   random: Random;
 }): RetryDecision {
   const { policy, attempt, error } = failed;
-  const requestedMs = isInstance(error, RetryAfter) ? error.delayMs : null;
+  const requestedMs = requestedDelayMs(error);
   if (requestedMs === null) {
     const refusal = refusalOf(policy, attempt, error);
     if (refusal !== null) return refusal;
@@ -172,6 +172,13 @@ export function retryDecision(failed: {
     return fail("maximumDuration");
   }
   return { type: "retry", delayMs };
+}
+
+/** By code, because the error may come from another copy of the package, whose classes a minifier has renamed. */
+function requestedDelayMs(error: unknown): number | null {
+  const isRequest = isInstance(error, Error) && read(error, "code") === "ERR_RETRY_AFTER";
+  const delayMs = isRequest ? read(error, "delayMs") : null;
+  return typeof delayMs === "number" && delayMs >= 0 && delayMs <= DURATION_MS_MAX ? delayMs : null;
 }
 
 function refusalOf(

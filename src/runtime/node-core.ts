@@ -550,5 +550,7 @@ async function clusterStats(
     return { ...member, version, ...position, diskBytes, memoryBytes, openedAt };
   });
   const stalled = reports.find(({ stats }) => stats?.stalled)?.stats?.stalled;
-  return { ...info, members, ...(stalled && { stalled }) };
+  const ages = reports.flatMap(({ stats }) => stats?.deletedAfterMs ?? []);
+  const early = ages.length > 0 && { deletedAfterMs: Math.min(...ages) };
+  return { ...info, members, ...(stalled && { stalled }), ...early };
 }

@@ -211,7 +211,7 @@ export class WorkflowGroup {
   }
 
   /** What the limit on the number of ended runs has cost. */
-  get retention(): Pick<RetentionScan, "deletedEarly" | "shortenedToMs"> {
+  get retention(): Pick<RetentionScan, "deletedEarly" | "deletedAfterMs"> {
     return this.#backgroundJobs.retention;
   }
 
@@ -468,6 +468,7 @@ export class WorkflowGroup {
       proposals: this.#proposals,
       reader: this.reader,
       engine: this.#engine,
+      deletedAfterMs: () => this.retention.deletedAfterMs,
       registry: options.registry,
       settings,
       historyLimits: settings.historyLimits,

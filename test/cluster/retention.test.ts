@@ -117,7 +117,7 @@ test("runs that the limit deletes before their time are counted, with one warnin
 
   await run("a");
   expect(await idsAfter(cluster, 12)).toEqual([]);
-  expect([warnings(), figures.deletedEarly, figures.shortenedToMs]).toEqual([[], 0, null]);
+  expect([warnings(), figures.deletedEarly, figures.deletedAfterMs]).toEqual([[], 0, null]);
 
   for (const id of ["b", "c", "d"]) await run(id);
   expect(await idsAfter(cluster, 2)).toEqual(["c", "d"]);
@@ -125,10 +125,10 @@ test("runs that the limit deletes before their time are counted, with one warnin
   expect(await idsAfter(cluster, 2)).toEqual(["d", "e"]);
   expect(warnings()).toMatchObject([{ level: "warn", fields: { runsMax: 2 } }]);
   expect(figures.deletedEarly).toBe(2);
-  expect(figures.shortenedToMs).toBeGreaterThanOrEqual(2 * MINUTE);
-  expect(figures.shortenedToMs).toBeLessThan(4 * MINUTE);
+  expect(figures.deletedAfterMs).toBeGreaterThanOrEqual(2 * MINUTE);
+  expect(figures.deletedAfterMs).toBeLessThan(4 * MINUTE);
 
   expect(await idsAfter(cluster, 12)).toEqual([]);
-  expect([figures.deletedEarly, figures.shortenedToMs]).toEqual([2, null]);
+  expect([figures.deletedEarly, figures.deletedAfterMs]).toEqual([2, null]);
   await cluster.close();
 });

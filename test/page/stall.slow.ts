@@ -1,4 +1,4 @@
-// Goal: an operator sees stalled work in the dashboard's header and in the metrics. Method: a real node and a real browser.
+// Goal: an operator sees stalled work and early deletions in the dashboard's header and in the metrics. Method: a real node and a real browser.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -33,4 +33,24 @@ test("a stall shows in the header and the metrics until it ends", async () => {
   });
   await run.terminate();
   await warning.waitFor({ state: "detached" });
+});
+
+test("runs that are deleted before their time show in the header and the metrics", async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), "raftwork-early-"));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  // A scan follows after a quarter of the age.
+  const retention = { age: "20s", runs: 1 } as const;
+  await using runtime = await WorkflowRuntime.open({ dataDir, retention, logLevel: "silent" });
+  await using server = await serve(runtime, { port: 0 });
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const { page } = await openPage(browser, server.url);
+  const quick = runtime.registerWorkflow("quick", 1, async () => "done");
+  for (let runs = 0; runs < 3; runs += 1) await runtime.runWorkflow(quick);
+  await page
+    .getByRole("banner")
+    .getByRole("link", { name: /frees ids after \d/ })
+    .waitFor();
+  const metrics = (await got(`${server.url}metrics`)).text;
+  expect(metrics).toMatch(/\nraftwork_runs_deleted_early_total [12]\n/);
 });

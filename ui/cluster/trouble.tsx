@@ -1,6 +1,7 @@
 /** The warning in the top bar while the cluster is not healthy. */
 import type { BrokenLinkAnswer, MemberAnswer } from "../../src/http/answers.ts";
 import { hasBrokenLink } from "../../src/view/cluster.ts";
+import { lengthText } from "../../src/view/format.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { hasQuorum } from "../app/api.ts";
 import { cluster } from "./cluster-state.ts";
@@ -23,7 +24,7 @@ export function noQuorumText(): string {
 
 /** Names all troubles, the worst first, and links to the cluster page. */
 export function Trouble() {
-  const { members = [], brokenLinks = [], held, stalled } = cluster.value ?? {};
+  const { members = [], brokenLinks = [], held, stalled, deletedAfterMs } = cluster.value ?? {};
   const down = members.filter((member) => memberState(member, brokenLinks) === "down");
   const troubles = [
     !hasQuorum.value && noQuorumText(),
@@ -32,6 +33,7 @@ export function Trouble() {
     down.length === 1 && `${down[0]?.nodeId} is down`,
     down.length > 1 && `${down.length} nodes are down`,
     brokenLinks.length > 0 && "Broken links",
+    deletedAfterMs !== undefined && `retention.runs frees ids after ${lengthText(deletedAfterMs)}`,
   ].filter((text) => text !== false);
   return (
     <span class="trouble" aria-live="assertive">

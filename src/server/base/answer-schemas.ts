@@ -383,6 +383,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   ),
   held: v.optional(v.object({ backupTime: v.number(), dueHandlers: v.optional(v.number()) })),
   stalled: v.optional(v.object({ reason: v.string(), description: v.string(), forMs: v.number() })),
+  deletedAfterMs: v.optional(v.number()),
   database: v.optional(v.object({ isReachable: v.boolean() })),
   standing: v.string(),
 });

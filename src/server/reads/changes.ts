@@ -120,11 +120,12 @@ export class ChangeFeed {
         this.#hasMore = true;
       }),
     ];
-    let stalled = group.progress.stall?.reason;
+    const troubles = (): string =>
+      `${group.progress.stall?.reason} ${group.retention.deletedAfterMs}`;
+    let known = troubles();
     const timer = setInterval(() => {
-      const { reason } = group.progress.stall ?? {};
-      if (reason !== stalled) clusterChanged();
-      stalled = reason;
+      if (troubles() !== known) clusterChanged();
+      known = troubles();
       this.#broadcast();
     }, PERIOD_MS);
     timer.unref();

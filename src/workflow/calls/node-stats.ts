@@ -27,6 +27,8 @@ export interface NodeStats {
   readonly openedAt: number;
   /** On a leader: the work that is due and does not move. */
   readonly stalled?: Stall;
+  /** See `ClusterStats.deletedAfterMs`. */
+  readonly deletedAfterMs?: number | undefined;
 }
 
 /** Inputs of the stats. */
@@ -36,6 +38,7 @@ export interface NodeStatsSource {
   readonly openedAt: number;
   readonly dataDir: string | undefined;
   readonly stalled?: Stall | null;
+  readonly deletedAfterMs?: number | undefined;
 }
 
 /** Encodes a request for a node's stats, or for its steps of a run. An older version ignores the run and answers with its stats. */
@@ -92,6 +95,7 @@ export function decodeStats(encoded: Uint8Array): NodeStats | null {
     memoryBytes: memoryBytes ?? null,
     diskBytes: diskBytes ?? null,
     ...(typeof reported.stalled?.description === "string" && { stalled: reported.stalled }),
+    ...(typeof reported.deletedAfterMs === "number" && { deletedAfterMs: reported.deletedAfterMs }),
   };
 }
 

@@ -71,6 +71,8 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
   readonly logger: Logger;
+  /** Used only to report it. */
+  readonly deletedAfterMs?: (() => number | null) | undefined;
   /** Used only to report its size. @defaultValue none */
   readonly dataDir?: string | undefined;
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
@@ -326,12 +328,14 @@ export class QueryCalls {
     const { applyLoop, dataDir } = this.#options;
     const commitIndex = (await this.#options.commitIndex?.()) ?? 0;
     const { appliedIndex } = applyLoop;
+    const deletedAfterMs = this.#options.deletedAfterMs?.() ?? null;
     return ownStats({
       appliedIndex,
       commitIndex: Math.max(commitIndex, appliedIndex),
       openedAt: this.#openedAt,
       dataDir,
       stalled: this.#options.engine.progress.stall,
+      ...(deletedAfterMs !== null && { deletedAfterMs }),
     });
   }
 

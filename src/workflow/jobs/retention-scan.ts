@@ -79,7 +79,7 @@ export class RetentionScan {
   }
 
   /** The age at which the last run was deleted before its time, in ms; null once that run would have expired. */
-  get shortenedToMs(): number | null {
+  get deletedAfterMs(): number | null {
     const { ageMs, expiresAt } = this.#lastEarly;
     return this.#options.machineTimeNow() < expiresAt ? ageMs : null;
   }
