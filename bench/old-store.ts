@@ -8,6 +8,7 @@ import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { ClassicLevel } from "classic-level";
 import { type RunFilter, type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { type Figure, percentile } from "./figures.ts";
@@ -178,7 +179,18 @@ async function measureJoin({ dataDir, add }: Store): Promise<void> {
   const [code] = (await once(joiner, "close")) as [number];
   if (code !== 0) throw new Error(`Expected the joining node to exit with 0, got ${code}`);
   add("join_written", written / 1e6, "MB");
-  add("join_written_by_state", written / diskBytes(join(joinerDir, "db")), "x");
+  add("join_written_by_state", written / (await stateBytes(joinerDir)), "x");
+}
+
+/** Returns the uncompressed size of the rows, without the prefix that storage adds to their keys. */
+async function stateBytes(dataDir: string): Promise<number> {
+  const db = new ClassicLevel<string, Buffer>(join(dataDir, "db"), { valueEncoding: "buffer" });
+  let bytes = 0;
+  for await (const [key, value] of db.iterator({ gte: "g/", lt: "g0" })) {
+    bytes += key.length - "g/10/state/11/".length + value.length;
+  }
+  await db.close();
+  return bytes;
 }
 
 /** Lowers the limit on ended runs, so that 95 % of them expire at once. */

@@ -15,16 +15,19 @@ import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definiti
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import type { HistoryLimits, Retention } from "../model/base/limits.ts";
 import { assertWellFormed } from "../model/base/names.ts";
-import { NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
+import { levelOfAll, NO_MEMBERS, votersMaxOf } from "../model/commands/members.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
+import { DataPaths } from "../storage/base/data-dir.ts";
 import type { Keys } from "../storage/encryption/cipher.ts";
 import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import { detached } from "../util/async-context.ts";
+import { writeFile } from "../util/files.ts";
 import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -160,6 +163,7 @@ export class NodeCore {
   #closing: Promise<void> | null = null;
   /** True once the node serves no more calls. */
   #isStopped = false;
+  #isCompressionAllowed = false;
 
   private constructor(
     options: WorkflowSideOptions & { readonly commands: CommandHandlers },
@@ -426,6 +430,7 @@ export class NodeCore {
     });
     await this.#group.opened;
     if (this.#failure !== null) throw this.#failure;
+    if (this.dataDir) await this.#allowCompression(this.dataDir, this.#group);
     await host.start(this.#group);
     this.#watchProgress(this.#group, options.housekeeping ?? scheduler);
     if (host.link === null) return;
@@ -501,6 +506,18 @@ export class NodeCore {
     }
   }
 
+  /** Lets the next start compress the database, once the node cannot go back to an earlier release. */
+  async #allowCompression(dataDir: string, group: WorkflowGroup): Promise<void> {
+    if (this.#isCompressionAllowed) return;
+    const { members } = group.members();
+    const isFinal = members.length > 0 && levelOfAll(members) >= LEVELS.compression;
+    if (!isFinal && this.#host.link !== null) return;
+    this.#isCompressionAllowed = true;
+    await writeFile(new DataPaths(dataDir).compressPath, "").catch((error: unknown) => {
+      this.logger.warn({ err: error }, "cannot write the file COMPRESS");
+    });
+  }
+
   async #close(drainMs: number): Promise<void> {
     const group = this.#group;
     const host = this.#host;
@@ -513,6 +530,7 @@ export class NodeCore {
       if (this.#failure === null)
         await (drainMs > 0 ? group.drain(drainMs) : group.saveHeartbeats());
       if (this.#failure === null) await host.transferToVoter();
+      if (this.#failure === null && this.dataDir) await this.#allowCompression(this.dataDir, group);
       this.#isStopped = true;
       await group.stop(this.#closedError());
     }

@@ -2,7 +2,7 @@
  * The storage backend on disk: locks a node's data directory, checks it, and opens its database and journal.
  *
  * Invariants: LevelDB opens only files that have been checked, and creates a database only where there is no trace of an old one. The
- * directory is released after LevelDB has closed.
+ * directory is released after LevelDB has closed. An existing database is not compressed while its node may go back to an earlier release.
  */
 import { existsSync } from "node:fs";
 import {
@@ -32,7 +32,7 @@ import { WatermarkOnDisk } from "./watermark-file.ts";
 /** Options for opening a data directory. */
 export interface LevelBackendOptions
   extends DataDirOptions,
-    Pick<LevelStoreOptions, "writeBufferBytes" | "cacheBytes">,
+    Pick<LevelStoreOptions, "writeBufferBytes" | "cacheBytes" | "compression">,
     Omit<JournalDiskOptions, "directory"> {}
 
 /** Options for opening a database that another thread has open. */
@@ -144,7 +144,10 @@ export function openShared(
 
 async function openDatabase(
   directory: DataPaths,
-  options: Pick<LevelStoreOptions, "writeBufferBytes" | "cacheBytes" | "multithreading">,
+  options: Pick<
+    LevelStoreOptions,
+    "writeBufferBytes" | "cacheBytes" | "multithreading" | "compression"
+  >,
   deadline: LockDeadline,
 ): Promise<LevelStore> {
   for (;;) {
@@ -154,6 +157,8 @@ async function openDatabase(
       return await LevelStore.open({
         directory: directory.databasePath,
         createIfMissing: state === "missing",
+        compression:
+          options.compression ?? (state === "missing" || existsSync(directory.compressPath)),
         writeBufferBytes: options.writeBufferBytes,
         cacheBytes: options.cacheBytes,
         multithreading: options.multithreading,

@@ -6,7 +6,7 @@
  * to be trimmed. The database may lag the journal, but is never ahead of it.
  *
  * Invariants: a flush is one append for all groups, a save is one synced batch, and at most one of each is in progress. Each kind is
- * numbered consecutively. The save number that a flush records was durable before it, and vice versa. The first save is `initialise`,
+ * numbered consecutively, apart from saves that only stage a snapshot. The save number that a flush records was durable before it, and vice versa. The first save is `initialise`,
  * which also creates the journal and the watermark file before any other write can start.
  */
 import {
@@ -268,7 +268,8 @@ export class NodeStore {
       const records = parts.map((part, at) =>
         (stores[at] as GroupStore).prepareSave(part, numbers, rows),
       );
-      await this.#writes.writeBatch(rows);
+      const isStaging = parts.every(({ state, staged }) => state === null && staged !== undefined);
+      await (isStaging ? this.#writes.writeStaged(rows) : this.#writes.writeBatch(rows));
       for (let at = 0; at < parts.length; at += 1) {
         (stores[at] as GroupStore).completeSave(parts[at] as GroupSave, records[at] as GroupRecord);
       }
@@ -572,6 +573,14 @@ class NodeWrites {
     }
     await this.#guarded("a save", () => this.#store.write(rows));
     this.#saveNumber = number;
+  }
+
+  /**
+   * Writes rows of a snapshot without a save record, which would make every table overlap all others, so that LevelDB rewrote them.
+   * Nothing refers to these rows before the switch, which has a record. Must run inside {@link exclusively}.
+   */
+  writeStaged(rows: BatchRows): Promise<void> {
+    return this.#guarded("a save", () => this.#store.write(rows));
   }
 
   /** Runs a flush or a save, asserting that no other of its kind is in progress. */

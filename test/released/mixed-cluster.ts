@@ -1,6 +1,8 @@
 /** Three processes (node.mjs) that each run either a release or the current build, and the rolling upgrade from one to the other. */
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
+import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -138,6 +140,9 @@ export class MixedCluster {
   async replace(nodeId: string, build: Build, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     this.#log.push(`--- ${nodeId}: ${signal}, then the ${build} build\n`);
     await this.#stop(nodeId, signal);
+    const mayCompress = existsSync(join(this.#directory, nodeId, "COMPRESS"));
+    if (mayCompress && this.#release !== root && this.nodesOf("released").length > 0)
+      throw new Error(`${nodeId} would compress its database while it may still go back`);
     this.#start(nodeId, build);
     await this.leader();
   }

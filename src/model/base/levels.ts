@@ -59,6 +59,8 @@ export const LEVELS = {
   forkChecks: 5,
   /** RunUnhandled, which frees the ids of the messages that an ended run has not handled. */
   unhandledMessages: 5,
+  /** Compressed tables in a data directory, which a member could not read after going back to an older version. */
+  compression: 5,
   /** `Retire.kept`, which gives a run the raised retention of its workflow. */
   raisedRetention: 5,
 } as const;

@@ -273,6 +273,8 @@ function readEdit(reader: ByteReader, draft: Draft): void {
 
 const FOOTER_BYTES = 48;
 const TRAILER_BYTES = 5;
+/** Type of a compressed block. All others have the type 0. */
+const SNAPPY = 1;
 /** A key in a table ends with its sequence number and type. */
 const KEY_SUFFIX_BYTES = 8;
 const MAGIC_LOW = 0x8b80fb57;
@@ -390,8 +392,35 @@ async function readBlock(
   }
   const block = await readAt(file, handle.offset, bytes);
   checkBlock(block, 0, handle);
-  if (block[handle.size] !== 0) throw new LevelDamage("an index is compressed");
-  return block.subarray(0, handle.size);
+  const type = block[handle.size];
+  if (type !== 0 && type !== SNAPPY) throw new LevelDamage(`a block has the type ${type}`);
+  const contents = block.subarray(0, handle.size);
+  return type === SNAPPY ? uncompress(contents) : contents;
+}
+
+/** Decodes Snappy: the length, then literals and copies of earlier output. The two low bits of a tag tell which. */
+function uncompress(compressed: Uint8Array): Uint8Array {
+  const reader = new ByteReader(compressed);
+  const output = Buffer.allocUnsafe(reader.varint());
+  let at = 0;
+  while (!reader.isAtEnd) {
+    const tag = reader.littleEndian(1);
+    const [type, high] = [tag & 3, tag >> 2];
+    let length = type === 1 ? (high & 7) + 4 : high + 1;
+    if (type === 0 && high >= 60) length = reader.littleEndian(high - 59) + 1;
+    if (at + length > output.length) throw new LevelDamage("a compressed block is too long");
+    if (type === 0) {
+      output.set(reader.take(length), at);
+      at += length;
+      continue;
+    }
+    const back = reader.littleEndian(1 << (type - 1)) + (type === 1 ? (high >> 3) * 256 : 0);
+    if (back === 0 || back > at) throw new LevelDamage("a compressed block copies from outside");
+    // A copy may overlap its own output.
+    for (const end = at + length; at < end; at += 1) output[at] = output[at - back] ?? 0;
+  }
+  if (at < output.length) throw new LevelDamage("a compressed block is too short");
+  return output;
 }
 
 function isFooter(bytes: Buffer): boolean {
@@ -474,6 +503,14 @@ class ByteReader {
       if (byte < 128) return value;
       factor *= 128;
     }
+  }
+
+  /** Reads an unsigned number of this many bytes. */
+  littleEndian(length: number): number {
+    this.#skip(length);
+    let value = 0;
+    for (let at = 1; at <= length; at += 1) value = value * 256 + (this.#bytes[this.#at - at] ?? 0);
+    return value;
   }
 
   /** Reads a length and returns as many bytes, as a view. */

@@ -19,6 +19,7 @@ import type { KeyRange, ScanOptions, StateRow } from "../../model/state/state-re
 import { invariant } from "../../util/assert.ts";
 import { access, link, mkdir, rm, symlink } from "../../util/files.ts";
 import type { KeyValueSnapshot, KeyValueStore, TableFiles, WriteBatch } from "./key-value-store.ts";
+import { SAMPLED_DELETIONS, SpaceReclaimer } from "./level-reclaim.ts";
 
 /** Options for opening LevelDB. */
 export interface LevelStoreOptions {
@@ -32,6 +33,8 @@ export interface LevelStoreOptions {
    * @defaultValue 16 MiB
    */
   readonly writeBufferBytes?: number | undefined;
+  /** If true, new tables are compressed. Releases up to 0.3.0 take those for corrupt. @defaultValue false */
+  readonly compression?: boolean | undefined;
   /** Size of the block cache, in bytes. @defaultValue 16 MiB */
   readonly cacheBytes?: number | undefined;
   /**
@@ -42,6 +45,7 @@ export interface LevelStoreOptions {
 }
 
 const MIB = 1024 * 1024;
+const WRITE_BUFFER_BYTES = 16 * MIB;
 /**
  * Size of tables, in bytes. Tables (2 MiB by default) and blocks are larger than LevelDB's defaults, which halves compaction work on a
  * busy node.
@@ -73,6 +77,7 @@ const BYTES_PER_UNIT_MAX = 3;
 /** The types of `level` omit methods that exist only in Node.js. */
 type Database = Level<string, Uint8Array> & {
   compactRange(start: string, end: string): Promise<void>;
+  approximateSize(start: string, end: string): Promise<number>;
 };
 /** The native parts of a batch's methods. They take strings and bytes without checks or encoding, and `_write` leaves the batch open. */
 type ReusedBatch = ChainedBatch<Database, string, Uint8Array> & {
@@ -86,6 +91,8 @@ type ReadSnapshot = ReturnType<Database["snapshot"]>;
 export class LevelStore implements KeyValueStore {
   readonly tables: TableFiles;
   readonly #database: Database;
+  readonly #reclaimer: SpaceReclaimer;
+  #deletions = 0;
   /**
    * Used for every write. The native memory of a batch is freed only by a full garbage collection, and V8 does not know its size, so a
    * batch for each write would keep tens of megabytes on a busy node.
@@ -96,9 +103,14 @@ export class LevelStore implements KeyValueStore {
   #failure: StorageFailedError | null = null;
   #closing: Promise<void> | null = null;
 
-  private constructor(database: Database, directory: string) {
+  private constructor(database: Database, options: LevelStoreOptions) {
+    const { directory, writeBufferBytes = WRITE_BUFFER_BYTES } = options;
+    const compact = (first: string, last: string) => database.compactRange(first, last);
     this.#database = database;
-    this.tables = { directory, compact: (first, last) => database.compactRange(first, last) };
+    this.tables = { directory, compact };
+    const valueBytes = (key: string) => getSync(database, key)?.length;
+    const diskBytes = (first: string, last: string) => database.approximateSize(first, last);
+    this.#reclaimer = new SpaceReclaimer({ valueBytes, diskBytes, compact }, 2 * writeBufferBytes);
   }
 
   /** Opens the database. Rejects with LevelDB's own errors; level-backend.ts translates them. */
@@ -107,9 +119,9 @@ export class LevelStore implements KeyValueStore {
     const database = new level.Level(options.directory, {
       keyEncoding: "utf8",
       valueEncoding: "view",
-      compression: false,
+      compression: options.compression ?? false,
       createIfMissing: options.createIfMissing,
-      writeBufferSize: options.writeBufferBytes ?? 16 * MIB,
+      writeBufferSize: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
       maxFileSize: TABLE_BYTES,
       blockSize: BLOCK_BYTES,
       cacheSize: options.cacheBytes ?? 16 * MIB,
@@ -117,7 +129,7 @@ export class LevelStore implements KeyValueStore {
     }) as Database;
     await database.open();
     database.getSync("k".repeat(FAST_KEY_BYTES));
-    return new LevelStore(database, options.directory);
+    return new LevelStore(database, options);
   }
 
   get(key: string): Uint8Array | undefined {
@@ -166,16 +178,24 @@ export class LevelStore implements KeyValueStore {
     this.#batch ??= this.#database.batch() as ReusedBatch;
     const batch = this.#batch;
     const writtenBefore = this.#writtenBytes;
+    let putBytes = 0;
     for (let row = 0; row < keys.length; row += 1) {
       if (row > 0 && row % ROWS_AT_ONCE === 0) await nextTurn();
       const key = keys[row] ?? "";
       const value = values[row] ?? null;
       this.#writtenBytes += key.length + (value?.length ?? 0);
-      if (value === null) batch._del(key);
-      else batch._put(key, seal === undefined ? value : seal(key, value));
+      if (value === null) {
+        this.#deletions += 1;
+        if (this.#deletions % SAMPLED_DELETIONS === 0) this.#reclaimer.sample(key);
+        batch._del(key);
+      } else {
+        putBytes += key.length + value.length;
+        batch._put(key, seal === undefined ? value : seal(key, value));
+      }
     }
     await batch._write({ sync: true });
     batch.clear();
+    this.#reclaimer.written(putBytes);
     if (this.#writtenBytes - writtenBefore <= REUSED_BATCH_BYTES_MAX) return;
     this.#batch = null;
     await batch.close();
@@ -185,6 +205,7 @@ export class LevelStore implements KeyValueStore {
     // The caller of `write` receives the failure.
     await this.#writing?.catch(() => {});
     try {
+      await this.#reclaimer.stop();
       if (this.#failure === null && this.#writtenBytes >= TABLE_AT_CLOSE_BYTES) {
         // Compacting an empty range only flushes the memtable to a table.
         await this.#database.compactRange("", "");
