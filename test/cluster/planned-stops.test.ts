@@ -67,7 +67,7 @@ test("an assignment that crosses the end of an idle follower interrupts nothing"
     const core = cluster.core(follower);
     cluster.forget(follower);
     await cluster.wait(core.close({ drainMs: 10_000 }));
-    await cluster.start(follower);
+    await cluster.wait(cluster.start(follower));
     expect(await cluster.wait(ended)).toHaveLength(1);
   }
   expect(new Set(steps.callsOfEach())).toEqual(new Set([1]));

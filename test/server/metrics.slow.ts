@@ -54,12 +54,12 @@ test("promtool finds nothing wrong with the metrics of a node", async () => {
   });
 });
 
-test("promtool accepts the six alert rules, and each fires when it should", async () => {
+test("promtool accepts the alert rules, and each fires when it should", async () => {
   const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
   const rules = pathOf("../../deploy/alerts.yaml");
   expect(await promtool(["check", "rules", rules])).toEqual({
     code: 0,
-    said: expect.stringContaining("SUCCESS: 6 rules found"),
+    said: expect.stringContaining("SUCCESS: 8 rules found"),
   });
   expect(await promtool(["test", "rules", pathOf("testdata/alert-cases.yaml")])).toEqual({
     code: 0,
