@@ -86,6 +86,14 @@ groups:
           summary: Ended runs are deleted before their retention has passed
           description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
 
+      - alert: RaftworkCertificateExpiring
+        expr: raftwork_certificate_renewal_timestamp_seconds < time()
+        labels:
+          severity: warning
+        annotations:
+          summary: "A TLS certificate of {{ $labels.instance }} needs to be renewed"
+          description: The node's log names the certificate and the day it expires.
+
       - alert: RaftworkTimersLate
         expr: histogram_quantile(0.99, sum by (job, le) (rate(raftwork_timer_lateness_seconds_bucket[5m]))) > 5
         for: 10m

@@ -158,6 +158,7 @@ test("turnTimeout: a turn that returns late is reported, but its run is not bloc
     dataDir,
     workflows: [slow],
     turnTimeout: 500,
+    nonDeterministicCall: "off",
     logger,
   });
   await runtime.runWorkflow(slow, true, { workflowId: "step" });
@@ -326,6 +327,7 @@ describe("unwritable guard files do not stop the node", () => {
       dataDir,
       workflows: [slow],
       turnTimeout: 50,
+      nonDeterministicCall: "off",
       logger,
     });
     const fatal: unknown[] = [];

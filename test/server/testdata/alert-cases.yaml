@@ -169,6 +169,21 @@ tests:
               summary: Ended runs are deleted before their retention has passed
               description: A start with the id of such a run runs again. Raise retention.runs, or lower retention.age.
 
+  - name: a certificate is due for renewal after five minutes
+    interval: 1m
+    input_series:
+      - series: 'raftwork_certificate_renewal_timestamp_seconds{job="shop",instance="a"}'
+        values: 300x10
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftworkCertificateExpiring, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RaftworkCertificateExpiring
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, severity: warning }
+            exp_annotations:
+              summary: A TLS certificate of a needs to be renewed
+              description: The node's log names the certificate and the day it expires.
+
   - name: timers are on time for 20 minutes, then a tenth of them is late
     interval: 1m
     input_series:
