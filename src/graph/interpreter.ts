@@ -423,9 +423,9 @@ export class Interpreter {
       this.#support.hold(
         () => {
           const node = this.#registered(nodeName);
-          const isHeld =
+          const mustWait =
             node === undefined || verdictOf(node, this.#state.value, config) === "waits";
-          return isHeld ? null : GATE_OPTIONS;
+          return mustWait ? null : GATE_OPTIONS;
         },
         // The step has the name of the node, but the node's mock must not replace it.
         { isGate: true, fn: this.#support.wrap(check) },

@@ -133,8 +133,9 @@ export function handleCancel(
   const isAdmitted = admitForCancel(run, changes);
   if (run.cancelRequested) return hasResumed || isAdmitted ? "done" : "repeated";
   run.cancelled();
-  const isHeld = heldFrom !== null && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
-  const event = isHeld ? entryOf({ ...entry.command, heldFrom }, changes.machineTime) : entry;
+  const wasDeferred =
+    heldFrom !== null && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
+  const event = wasDeferred ? entryOf({ ...entry.command, heldFrom }, changes.machineTime) : entry;
   appendEvent(run, event, changes);
   putRunRecord(run, changes);
   const { reason } = entry.command;

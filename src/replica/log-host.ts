@@ -339,12 +339,12 @@ export class LogHost implements ReplicaHost<Replica> {
       // Start writing new proposals before the sinks get the results of this flush.
       for (const { replica } of works) replica.advance({ isFlushing: false });
       const isUrgent = this.#replicas.some((replica) => replica.isUrgent);
-      const isHeld = !isUrgent && this.#flushBatches.holdsBack(this.#waitingCommands());
-      if (!isHeld) this.#maybeFlush();
+      const waitsForBatch = !isUrgent && this.#flushBatches.holdsBack(this.#waitingCommands());
+      if (!waitsForBatch) this.#maybeFlush();
       // Other nodes are waiting for these messages.
       this.#outgoing.leave();
       this.#passes();
-      if (isHeld) this.#schedulePassLast();
+      if (waitsForBatch) this.#schedulePassLast();
       else if (this.#flushInFlight === null && this.#replicas.some(needsFlush))
         this.#schedulePass();
       this.#saver.maybeSave();

@@ -67,14 +67,14 @@ export class OutgoingMessages {
     this.#send(() => false);
   };
 
-  #send(isHeld: (message: Message) => boolean): void {
+  #send(mayWait: (message: Message) => boolean): void {
     const { send, flushSent, scheduler, isBusy } = this.#options;
     this.#hasNew = false;
     let hasSent = false;
     let isHolding = false;
     for (const [group, messages] of this.#waiting) {
       if (messages.length === 0) continue;
-      if (messages.every(isHeld)) {
+      if (messages.every(mayWait)) {
         isHolding = true;
         continue;
       }

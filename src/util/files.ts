@@ -83,7 +83,7 @@ export function whileHeldSync(change: () => void): void {
     try {
       return change();
     } catch (error) {
-      if (!isHeld(error)) throw error;
+      if (!isInUse(error)) throw error;
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs);
   }
@@ -96,7 +96,7 @@ function whileHeld(change: (...args: unknown[]) => Promise<void>): typeof change
       try {
         return await change(...args);
       } catch (error) {
-        if (!isHeld(error)) throw error;
+        if (!isInUse(error)) throw error;
       }
       await new Promise<void>((resolve) => systemScheduler.setTimeout(resolve, delayMs));
     }
@@ -104,7 +104,7 @@ function whileHeld(change: (...args: unknown[]) => Promise<void>): typeof change
   };
 }
 
-function isHeld(error: unknown): boolean {
+function isInUse(error: unknown): boolean {
   return process.platform === "win32" && HELD_CODES.includes((error as NodeJS.ErrnoException).code);
 }
 

@@ -239,8 +239,8 @@ export class ThreadLog implements ReplicatedLog {
     const dropped = this.#dropped;
     this.#dropped = [];
     // The batch in flight ends with an event, which schedules the next send.
-    const isHeld = this.#isSingleBatch && this.#inFlight.size > proposals.length;
-    if (proposals.length > 0 && !isHeld) {
+    const waitsForBatch = this.#isSingleBatch && this.#inFlight.size > proposals.length;
+    if (proposals.length > 0 && !waitsForBatch) {
       this.#unsent = [];
       const { bytes, numbers } = packProposals(proposals);
       channel.post("propose", { bytes, numbers, applied: this.#applied }, [bytes.buffer]);

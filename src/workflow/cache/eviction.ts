@@ -208,7 +208,7 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
   // New events wait in the history, and everything else starts when the run resumes.
-  if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isIdle);
+  if (executor.defersEvents) return [...slot.tasks.values()].every((task) => task.isIdle);
   // The leader ends such a run without a further event, but not while the cluster is held.
   const isClosing = run.is("closing") || executor.call.isCalledLate;
   if (isClosing && waitsForSignalsOnly(executor)) return false;

@@ -226,6 +226,6 @@ export async function queryRun<T>(
 
 /** True if the function has unconsumed events, because it is in a non-durable await. A paused run answers from its current position. */
 function isBehind({ executor }: RunSlot, through: number): boolean {
-  if (executor?.isHeld === true) return false;
+  if (executor?.defersEvents === true) return false;
   return (executor?.consumedThrough ?? -1) < through;
 }

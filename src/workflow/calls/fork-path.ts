@@ -169,11 +169,11 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     const { seq, key, type } = event;
     // Compensations run in the order of their saga, whatever its branches do.
     if (!links.has(key) || isCompensation(event) || event.isGate) continue;
-    const isHeld = seq < place ? event.isForeign : isKept.has(event);
-    if (isHeld && type !== "ChildEnded") fates.set(key, "kept");
+    const isInFork = seq < place ? event.isForeign : isKept.has(event);
+    if (isInFork && type !== "ChildEnded") fates.set(key, "kept");
     else if (seq >= place && isEffect(event) && event.afterFailure === "repeat")
       fates.set(key, "repeated");
-    else if (seq >= place && !isHeld && hasFailed(event))
+    else if (seq >= place && !isInFork && hasFailed(event))
       // A child that has failed keeps its start if the fork adopts it.
       fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
   }

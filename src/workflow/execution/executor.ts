@@ -186,7 +186,7 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** True when the run is paused at this position, or is a fork that waits there in a queue: later events wait. */
-  get isHeld(): boolean {
+  get defersEvents(): boolean {
     const seq = heldAt(this.run);
     return seq !== null && this.consumedThrough >= seq;
   }
@@ -199,7 +199,8 @@ export class RunExecutor implements TurnTaker {
   /** True if the run is held and has queued updates. */
   get holdsUpdates(): boolean {
     return (
-      this.isHeld && this.#queue.find(({ command }) => command.type === "Update") !== undefined
+      this.defersEvents &&
+      this.#queue.find(({ command }) => command.type === "Update") !== undefined
     );
   }
 
@@ -239,7 +240,7 @@ export class RunExecutor implements TurnTaker {
    */
   get isIdle(): boolean {
     if (this.#state !== "idle") return false;
-    if (!this.isHeld && (this.#queue.length > 0 || this.ending !== null)) return false;
+    if (!this.defersEvents && (this.#queue.length > 0 || this.ending !== null)) return false;
     return !this.awaitsForeign;
   }
 
@@ -296,7 +297,7 @@ export class RunExecutor implements TurnTaker {
   patchRecords(): ReadonlySet<Operation> | null {
     const patches = this.#patches;
     if (patches === null) return NO_RECORDS;
-    if (!patches.isOpen || !this.call.rules.answersMarkersFirst || this.isHeld)
+    if (!patches.isOpen || !this.call.rules.answersMarkersFirst || this.defersEvents)
       return patches.unrecorded;
     if (this.#state === "idle") {
       this.#state = "ready";
@@ -618,7 +619,7 @@ export class RunExecutor implements TurnTaker {
 
   #wake(): void {
     if (this.#state !== "idle" && this.#state !== "waitingForKey") return;
-    if (this.#queue.length === 0 || this.isHeld) return;
+    if (this.#queue.length === 0 || this.defersEvents) return;
     this.#state = "ready";
     this.#owner.ready(this);
   }

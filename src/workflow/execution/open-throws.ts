@@ -58,7 +58,7 @@ export class OpenThrows {
   /** True for a fork before its admission. It counts as suspended, although no leader has executed it. */
   #isQueued(): boolean {
     const executor = this.#executor;
-    if (executor.isHeld) return executor.run.pauseSeq === null;
+    if (executor.defersEvents) return executor.run.pauseSeq === null;
     const isQueuedFork = executor.run.is("queuedFork");
     return isQueuedFork && executor.findAhead((one) => one.command.type === "Admit") !== undefined;
   }

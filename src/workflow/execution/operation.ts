@@ -226,7 +226,7 @@ export class Operation {
   /** Set for a step whose scope is cancelled or whose saga has failed. It stays pending until the leader records how it ended. */
   stoppedBy: Error | null = null;
   /** Returns true while this node must not start the step; null for most. See `GraphSupport.hold`. */
-  isHeld: (() => boolean) | null = null;
+  waitsForGraph: (() => boolean) | null = null;
   /** Set on the leader when its outcome is in the history, which the function may not have consumed yet. */
   isCommitted = false;
   readonly #hooks: OperationHooks | undefined;

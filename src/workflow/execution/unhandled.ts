@@ -25,8 +25,11 @@ export function callHandler<T>(
   const result = call();
   Promise.resolve(result).catch((error: unknown) => {
     const { seq: cancelSeq, heldFrom = Infinity } = executor.continuation.consumedCancel ?? {};
-    const isHeld = executor.consumedThrough === cancelSeq && consumedThrough >= heldFrom;
-    if ((isHeld || executor.consumedThrough === consumedThrough) && error === scope.cancelledBy)
+    const wasDeferred = executor.consumedThrough === cancelSeq && consumedThrough >= heldFrom;
+    if (
+      (wasDeferred || executor.consumedThrough === consumedThrough) &&
+      error === scope.cancelledBy
+    )
       (signals.cancelledCalls ??= []).push(seq);
   });
   return result;

@@ -145,12 +145,12 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   /** True if a pending step only waits for a worker or for queue capacity. A node that dispatches no steps cannot know, and guesses. */
-  isOnlyQueued({ run, tasks }: RunSlot, { key, work, isHeld }: Operation): boolean {
+  isOnlyQueued({ run, tasks }: RunSlot, { key, work, waitsForGraph }: Operation): boolean {
     if (this.term !== null && !this.gate.isClusterHeld)
       return tasks.get(key)?.isOnlyQueued === true;
     if (work.type !== "step" || (run.pending(key)?.progress?.startedAttempt ?? 0) > 0) return false;
     // The settings of a held step are not known yet.
-    return isHeld !== null || this.workers.mayWait(run, work.settings);
+    return waitsForGraph !== null || this.workers.mayWait(run, work.settings);
   }
 
   /** Called when this node leads and has applied all entries before its term. */
@@ -211,7 +211,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   maybeDispatch(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null) return;
     if (!executor.mayDispatch) {
-      if (executor.isPaused && executor.isHeld) this.#markPausedSteps(slot, executor);
+      if (executor.isPaused && executor.defersEvents) this.#markPausedSteps(slot, executor);
       return;
     }
     if (this.#adoptions.maybeAdopt(slot, executor)) return;

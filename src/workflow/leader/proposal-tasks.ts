@@ -21,7 +21,7 @@ import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { checkedOutcome, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
 
-/** Base class of these tasks; subclasses implement `begin`. */
+/** Base class of these tasks; subclasses implement `start`. */
 abstract class SimpleTask implements Task {
   readonly slot: RunSlot;
   readonly term: number;

@@ -87,7 +87,7 @@ export class RunSlot {
     if (this.executor === null) return false;
     const { state, consumedThrough } = this.executor;
     if (state === "ready" || state === "turn" || state === "evaluating") return false;
-    if (state !== "idle" || this.executor.isHeld) return true;
+    if (state !== "idle" || this.executor.defersEvents) return true;
     return consumedThrough >= Math.min(through, this.run.lastSeq);
   }
 

@@ -57,7 +57,7 @@ export class StepGate {
     if (this.isClusterHeld) return "clusterHeld";
     // The cancellation would discard the effect.
     if (executor.hasCancelAhead) return "cancellation";
-    return operation.isHeld?.() === true ? "graph" : null;
+    return operation.waitsForGraph?.() === true ? "graph" : null;
   }
 
   /** Returns why a task may not start an attempt, or null. `known` is the step's row in the state. */
@@ -114,7 +114,7 @@ export class StepGate {
           key,
           this.stepWait(slot, task.isStartRecorded, run.pending(key)) ?? this.#queueWait(task),
         ];
-      else if (slot.isPaused || executor.isHeld) yield [key, "paused"];
+      else if (slot.isPaused || executor.defersEvents) yield [key, "paused"];
       else if (progress.state !== "live") yield [key, "replay"];
       else yield [key, this.runWait(executor, operation) ?? "dispatch"];
     }
@@ -162,6 +162,6 @@ export function refusalOf(
   if (executor?.state !== "idle" || executor.isGuessing) return "unable";
   const operation = executor.operations.get(key);
   if (operation?.work.type !== "step" || operation.isSettled) return "unable";
-  if (operation.isHeld?.() === true) return "unable";
+  if (operation.waitsForGraph?.() === true) return "unable";
   return mayStartAttempt(operation, attempt) ? null : "over";
 }

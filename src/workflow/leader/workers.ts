@@ -405,9 +405,9 @@ export class Workers {
   /** Assigns free capacity to waiting steps. */
   #assignWaiting(): void {
     // The task of a paused run holds its step, which must not count towards a rate.
-    const isHeld = ({ task }: StepPlacement): boolean =>
+    const isPaused = ({ task }: StepPlacement): boolean =>
       task.slot.isPaused && task.isStartRecorded !== true;
-    for (const placement of this.#queued.dequeue((one) => isHeld(one) || this.#tryAssign(one))) {
+    for (const placement of this.#queued.dequeue((one) => isPaused(one) || this.#tryAssign(one))) {
       this.#stopWaiting(placement);
       this.#options.inTurn(placement.task.slot, () => {
         placement.task.start();

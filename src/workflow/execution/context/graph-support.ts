@@ -234,7 +234,7 @@ export class GraphSupport {
         name: "ended",
         work,
       });
-      operation.isHeld = () => {
+      operation.waitsForGraph = () => {
         if (inherited("wait").length === 0) return false;
         executor.offerAgain([operation], CHILDREN_CHECK_MS);
         return true;
@@ -264,13 +264,13 @@ export class GraphSupport {
     const { fn } = operation.work;
     operation.work = { ...operation.work, ...role };
     this.#held.add(operation);
-    operation.isHeld = () => {
+    operation.waitsForGraph = () => {
       // A stopped step does not run, and its task records that.
       if (operation.stoppedBy !== null) return false;
       const options = optionsOf();
       if (options === null) return true;
       operation.work = { ...steps.work("ctx.step", fn, options), ...role };
-      operation.isHeld = null;
+      operation.waitsForGraph = null;
       return false;
     };
   }
@@ -279,7 +279,7 @@ export class GraphSupport {
   readonly checkHeld = (): void => {
     if (this.#held.size === 0) return;
     for (const operation of this.#held) {
-      if (operation.isSettled || operation.isHeld === null) this.#held.delete(operation);
+      if (operation.isSettled || operation.waitsForGraph === null) this.#held.delete(operation);
     }
     this.#executor.offerAgain(this.#held);
   };

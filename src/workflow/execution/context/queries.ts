@@ -97,7 +97,7 @@ export function answerQuery(
 ): Uint8Array {
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
-  const waits = mayWait && !executor.isHeld;
+  const waits = mayWait && !executor.defersEvents;
   // Only the next run reflects the messages that were sent meanwhile.
   const isStale = executor.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
   if (waits && follow && isStale) return QUERY_NEXT_RUN;

@@ -240,7 +240,7 @@ export function validateUpdate(
   }
   // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
   const isExclusive = handler?.isExclusive === true;
-  const isBehind = isExclusive && (executor.signals.isLocked || executor.isHeld);
+  const isBehind = isExclusive && (executor.signals.isLocked || executor.defersEvents);
   const validate = isBehind ? undefined : handler?.validate;
   if (validate !== undefined) {
     try {
