@@ -25,13 +25,15 @@ interface Operation {
   attempt: number;
 }
 
-const fieldsOf = new WeakMap<Logger, Readonly<Record<string, unknown>>>();
+/** Message of the line that asks a logger for its bindings. The runtime may have wrapped the logger. */
+const PROBE = "bindings";
 
 export class StepCalls {
   /** Violated guarantees. */
   readonly wrong: string[] = [];
   readonly #operations = new Map<string, Operation>();
   readonly #settled = new Set<string>();
+  #probed: Readonly<Record<string, unknown>> = {};
 
   /** Listens for checkpoints that a node has applied. */
   listen(events: EventSource<RuntimeEvents>): void {
@@ -42,19 +44,22 @@ export class StepCalls {
 
   /** A logger whose children expose their bindings, which is how a step's context reveals its operation. */
   logger(inner: Logger, bound: Readonly<Record<string, unknown>> = {}): Logger {
-    const logger: Logger = {
-      debug: (fields, message) => inner.debug(fields, message),
+    return {
+      debug: (fields, message) => {
+        if (message === PROBE) this.#probed = bound;
+        else inner.debug(fields, message);
+      },
       info: (fields, message) => inner.info(fields, message),
       warn: (fields, message) => inner.warn(fields, message),
       error: (fields, message) => inner.error(fields, message),
       child: (fields) => this.logger(inner.child(fields), { ...bound, ...fields }),
     };
-    fieldsOf.set(logger, bound);
-    return logger;
   }
 
   begin({ name, step, nodeId, boot }: StepCall): void {
-    const { workflowId, runNumber, key } = fieldsOf.get(step.logger) ?? {};
+    this.#probed = {};
+    step.logger.debug({}, PROBE);
+    const { workflowId, runNumber, key } = this.#probed;
     const id = JSON.stringify([workflowId, runNumber, key]);
     const { attempt } = step;
     if (this.#settled.has(id)) {
