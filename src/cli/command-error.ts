@@ -1,6 +1,6 @@
 /** Exit codes, and the error that ends a command. */
 
-/** Exit codes. docs/guide/command-line.md explains each. */
+/** Exit codes. docs/reference/command-line.md explains each. */
 export const EXIT = {
   done: 0,
   /** The run, or its handler, failed. */

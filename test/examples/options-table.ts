@@ -32,7 +32,7 @@ const WORDS: Readonly<Record<string, string>> = {
   string: "text",
   boolean: "`true`, `false`",
   JsonObject: "object",
-  OpenWire: "[function](discovery.md#a-network-of-your-own)",
+  OpenWire: "[function](../reference/clusters.md#a-network-of-your-own)",
   AnyWorkflow: "workflows",
   ExternalLog: "`postgresLog(…)`; in a file, [a URL](configuration.md#a-log-in-postgresql)",
   Logger: "logger",
