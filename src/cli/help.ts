@@ -21,6 +21,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "pause",
     "resume",
     "retry",
+    "discard",
     "fork",
     "rerun",
     "dismiss",
