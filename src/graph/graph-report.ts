@@ -71,6 +71,11 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
   ctx.onQuery<string, boolean | undefined>(GRAPH_QUERIES.status, (hasEnded) =>
     fitted(reportOf(run, hasEnded === true), run),
   );
+  // For the dashboard. An item's undefined config would make the whole state take the slow encoding.
+  ctx.onQuery<string, boolean>(GRAPH_QUERIES.overview, (hasEnded) => {
+    const lists = { executing: [], waiting: [], failed: [], abandoned: [], deadLetters: [] };
+    return fitted({ ...reportOf(run, hasEnded), ...lists }, run);
+  });
   ctx.onQuery<string, number>(GRAPH_QUERIES.executed, (from) => pageOf(run, from));
   // The dashboard passes the status of the run.
   ctx.onQuery<string, string | undefined>(GRAPH_QUERIES.drawing, (status) =>

@@ -94,7 +94,7 @@ export function watchGraph(): () => void {
   const load = async (open: RunAnswer): Promise<void> => {
     const query = <T>(name: string, input?: unknown): Promise<T> => queryGraph(open, name, input);
     const hasEnded = open.status !== "running";
-    const { nodes, state, omittedKeys } = await query<Status>("status", hasEnded);
+    const { nodes, state, omittedKeys } = await query<Status>("overview", hasEnded);
     const drawing = await query<string>("drawing", hasEnded ? "ended" : "running");
     if (!isStopped)
       graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes), state, omittedKeys };

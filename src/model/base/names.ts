@@ -32,6 +32,7 @@ export function isGraph(definition?: {
 /** Names of the queries that a graph run answers. */
 export const GRAPH_QUERIES = {
   status: "raftwork:status",
+  overview: "raftwork:overview",
   executed: "raftwork:executed",
   drawing: "raftwork:drawing",
   configs: "raftwork:configs",
