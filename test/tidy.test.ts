@@ -13,6 +13,12 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const CODE_LINES_MAX = 800;
 const FUNCTION_LINES_MAX = 70;
 const PARAMETERS_MAX = 4;
+/** Limits and rare cases that would make a page longer belong in docs/reference. */
+const PROSE_WORDS_MAX = 1200;
+/** Reference pages that were released under docs/guide. */
+const REFERENCE_IN_GUIDE = ["options", "forks", "coming-from"].map(
+  (name) => `docs/guide/${name}.md`,
+);
 
 const LAYERS: Readonly<Record<string, number>> = {
   // Layer 0 too, and below the leaves: util checks what users give.
@@ -347,11 +353,34 @@ describe("documents", () => {
     expect(examples.filter((name) => !text.includes(`](${name})`))).toEqual([]);
   });
 
-  test("docs/README.md names every page of the guide", () => {
+  test("docs/README.md names every page of the guide and the reference", () => {
     const text = read("docs/README.md");
-    const pages = tracked("docs/guide/*.md", "docs/guide/**/*.md");
+    // This page only keeps a released address alive.
+    const pointer = "docs/guide/first-workflow.md";
+    const pages = tracked("docs/guide/*.md", "docs/reference/*.md", `:!${pointer}`);
     expect(pages.length).toBeGreaterThan(10);
     expect(pages.filter((path) => !text.includes(`](${path.slice("docs/".length)})`))).toEqual([]);
+  });
+
+  test("every page that a message, a comment or a deployment file names exists", () => {
+    const named = tracked("src", "ui", "deploy", "examples").flatMap((path) => [
+      ...read(path).matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g),
+    ]);
+    expect(named.length).toBeGreaterThan(5);
+    const wrong = named.filter(
+      ([, page = "", heading]) =>
+        !existsSync(join(root, page)) ||
+        (heading !== undefined && !headingIds(read(page)).includes(heading)),
+    );
+    expect(wrong.map(([shown]) => shown)).toEqual([]);
+  });
+
+  test(`a page of the guide has at most ${PROSE_WORDS_MAX} words of prose`, () => {
+    const long = tracked("docs/guide/*.md")
+      .filter((path) => !REFERENCE_IN_GUIDE.includes(path))
+      .map((path) => ({ path, words: proseWords(read(path)) }))
+      .filter(({ words }) => words > PROSE_WORDS_MAX);
+    expect(long).toEqual([]);
   });
 
   test("docs/internals/MAP.md names files and functions that exist", () => {
@@ -387,6 +416,12 @@ describe("documents", () => {
     expect(names.filter((name) => !text.includes(`\`${name}\``))).toEqual([]);
   });
 });
+
+/** Counts the words outside code blocks and link targets. */
+function proseWords(text: string): number {
+  const prose = text.replace(/^ *```.*?^ *```$/gms, "").replace(/\]\([^)]*\)/g, "]");
+  return prose.split(/\s+/).filter((word) => /\w/.test(word)).length;
+}
 
 /** The names under which the headings of a page can be linked to. */
 function headingIds(text: string): string[] {
