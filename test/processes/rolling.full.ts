@@ -53,6 +53,7 @@ test(`${RESTARTS} rolling restarts interrupt no atMostOnce step`, async () => {
   expect(failures).toEqual([]);
   expect(leaders).toBeGreaterThan(0);
   expect(runs).toBeGreaterThan(RESTARTS * 2);
-  const calls = [...cluster.outside().values()].flat().filter(([type]) => type === "start");
+  const lines = [...cluster.outside().values()].flat();
+  const calls = lines.filter(([type, run]) => type === "start" && run.startsWith("run "));
   expect(calls).toHaveLength(runs * STEPS);
 }, 600_000);
