@@ -56,6 +56,15 @@ test.each([
   },
 );
 
+test("the retention of a new version applies to the runs of one that has none", async () => {
+  const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [order()], retention });
+  await cluster.wait(cluster.node("n1").startWorkflow("order", 0, { workflowId: "a" }));
+  const node = await deploy(cluster, order(), order("forever", 2));
+  await cluster.wait(node.getRun("a").signal("close"));
+  expect(await idsAfter(cluster, 7)).toEqual(["a"]);
+  await cluster.close();
+});
+
 test("a lowered retention does not shorten that of a run", async () => {
   const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [order("10m")], retention });
   await cluster.wait(cluster.node("n1").startWorkflow("order", 0, { workflowId: "a" }));

@@ -173,14 +173,14 @@ export class RetentionScan {
     });
   }
 
-  /** A version is usually removed from the code long before its runs expire. A retention on the newest one then applies. */
+  /** The retention of the newest version applies to one that has none, or is gone from the code: all versions share their ids. */
   readonly #retentionOf = ({
     workflowName,
     workflowVersion,
   }: RunRecord): number | null | undefined => {
     const { registry } = this.#options;
     const own = registry.get(workflowName, workflowVersion);
-    return own ? own.retentionMs : (registry.newest(workflowName)?.retentionMs ?? undefined);
+    return own?.retentionMs ?? registry.newest(workflowName)?.retentionMs ?? own?.retentionMs;
   };
 
   #reportEarly(runs: readonly EarlyDeletion[], machineTime: number): void {
