@@ -190,10 +190,9 @@ class Twin {
     const index = before.commit + 1 + this.#random.below(10);
     const { key, value } = this.#row(index);
     const generation = node.group(group).ranges.startStaging();
-    this.#begin(null, new Map());
+    // A save that only stages rows has no number.
     const values = [bytesOf(value)];
     await node.save([part({ group, staged: { generation, keys: [key], values } })]);
-    this.#saved += 1;
     const entries = this.#random.below(2) === 0 ? [] : [this.#entry(index + 1, term)];
     const hardState = { term, vote: 0, commit: index };
     this.#begin(

@@ -86,24 +86,28 @@ describe("reads", () => {
     },
     {
       name: "listRuns",
+      says: "Still reading runs",
       read: ({ group }: Harness) => group.calls.list(listRequest(undefined, undefined), bounds),
     },
     {
       name: "history",
       read: ({ group }: Harness) => group.calls.events(target, { from: 0, wait: false }, bounds),
     },
-  ])("end at their deadline, at any stage: $name", async ({ read }) => {
-    const node = await slowNode();
-    const before = node.scheduler.now();
-    await expect(node.wait<unknown>(read(node))).rejects.toMatchObject({
-      retryable: true,
-      // There is a leader, and it has answered.
-      message: expect.stringContaining("did not respond on this node within callTimeout"),
-    });
-    expect(node.scheduler.now() - before).toBe(1000);
-    await node.advance(10_000);
-    await node.crash();
-  });
+  ])(
+    "end at their deadline, at any stage: $name",
+    async ({ read, says = "did not respond on this node within callTimeout" }) => {
+      const node = await slowNode();
+      const before = node.scheduler.now();
+      await expect(node.wait<unknown>(read(node))).rejects.toMatchObject({
+        retryable: true,
+        // There is a leader, and it has answered.
+        message: expect.stringContaining(says),
+      });
+      expect(node.scheduler.now() - before).toBe(1000);
+      await node.advance(10_000);
+      await node.crash();
+    },
+  );
 });
 
 describe("start calls", () => {
