@@ -62,8 +62,11 @@ export type RetryDecision =
   /** `thrown` is the error that `shouldRetry` threw, otherwise null. The caller should log it. */
   | { readonly type: "fail"; readonly reason: RetryEnd; readonly thrown: unknown };
 
+/** No limit of attempts ends waits that use none, so without a pause they would fill the history. */
+const WAIT_MS_MIN = 1000;
+
 /**
- * Thrown by a step to set the delay before its retry. It counts as an attempt, unless `usesAttempt` is false.
+ * Thrown by a step to set the delay before its retry. It counts as an attempt, unless `usesAttempt` is false; the delay is then at least 1 s.
  *
  * It overrides `nonRetryableErrors`, `shouldRetry` and the policy's delays, but not `maximumAttempts` or `maximumDuration`.
  *
@@ -89,7 +92,10 @@ export class RetryAfter extends RaftworkError {
       const field = "RetryAfter usesAttempt";
       throw new InvalidArgumentError({ field, expected: "a boolean", found: shown(usesAttempt) });
     }
-    const delayMs = parseTimeLeft(delay, "RetryAfter delay");
+    const delayMs = Math.max(
+      parseTimeLeft(delay, "RetryAfter delay"),
+      usesAttempt ? 0 : WAIT_MS_MIN,
+    );
     super(`Try again in ${delayMs} ms`, options);
     this.delayMs = delayMs;
     if (!usesAttempt) this.usesAttempt = false;
@@ -155,18 +161,20 @@ export function resolveRetryPolicy(
 export function retryDecision(failed: {
   policy: ResolvedRetryPolicy;
   attempt: number;
+  /** Number of these attempts that were only told to wait. They do not raise the backoff. @defaultValue 0 */
+  waits?: number;
   error: unknown;
   elapsedMs: number;
   random: Random;
 }): RetryDecision {
-  const { policy, attempt, error } = failed;
+  const { policy, attempt, waits = 0, error } = failed;
   const requestedMs = requestedDelayMs(error);
   if (requestedMs === null) {
     const refusal = refusalOf(policy, attempt, error);
     if (refusal !== null) return refusal;
   }
   if (attempt >= policy.maximumAttempts) return fail("maximumAttempts");
-  const delayMs = requestedMs ?? backoffMs(policy, attempt, failed.random);
+  const delayMs = requestedMs ?? backoffMs(policy, attempt - waits, failed.random);
   const { maximumDurationMs } = policy;
   if (maximumDurationMs !== null && failed.elapsedMs + delayMs > maximumDurationMs) {
     return fail("maximumDuration");

@@ -7,7 +7,7 @@ import { type RetryDecision, retryDecision } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
-import { isUncounted, type Operation, type StepWork } from "../execution/operation.ts";
+import { isUncounted, isWait, type Operation, type StepWork } from "../execution/operation.ts";
 import { totalLeftMs } from "./step-attempt.ts";
 
 /** An attempt that has failed. */
@@ -46,6 +46,8 @@ export class StepRetries {
   readonly #attemptsBefore: number;
   /** Number of later failed attempts that do not count either. */
   #uncounted: number;
+  /** Number of those that were only told to wait. */
+  #waits: number;
 
   constructor(
     { random, logger }: { readonly random: Random; readonly logger: Logger },
@@ -56,6 +58,7 @@ export class StepRetries {
     this.#key = key;
     this.#attemptsBefore = counted.attemptsBefore;
     this.#uncounted = counted.uncountedAttempts;
+    this.#waits = counted.waits;
   }
 
   /** Decides whether and when the step is retried. */
@@ -64,9 +67,11 @@ export class StepRetries {
     // Using the workflow context inside a step is a bug that every attempt would repeat.
     if (isInstance(error, ContextMisuseError)) return MISUSED;
     if (!isAtMostOnce && isUncounted(failure)) this.#uncounted += 1;
+    if (isWait(failure)) this.#waits += 1;
     const decision = retryDecision({
       policy: { ...policy, maximumAttempts: policy.maximumAttempts + this.#uncounted },
       attempt: attempt - this.#attemptsBefore,
+      waits: this.#waits,
       error,
       elapsedMs,
       random: this.#random,

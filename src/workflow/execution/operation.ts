@@ -196,6 +196,8 @@ interface StepCount {
   readonly attemptsBefore: number;
   /** Number of later failed attempts that do not count either. */
   readonly uncountedAttempts: number;
+  /** Number of those that were only told to wait. */
+  readonly waits: number;
   /** Machine time in ms from which durations count: the step's call, or the last resume of its run. */
   readonly since: number;
 }
@@ -275,7 +277,9 @@ export class Operation {
 
   /** Starting point for counting attempts and time. */
   get counted(): StepCount {
-    return this.#count ?? { attemptsBefore: 0, since: this.calledAt, uncountedAttempts: 0 };
+    return (
+      this.#count ?? { attemptsBefore: 0, since: this.calledAt, uncountedAttempts: 0, waits: 0 }
+    );
   }
 
   get hasFailedAttempt(): boolean {
@@ -286,13 +290,20 @@ export class Operation {
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     const { counted } = this;
     const uncountedAttempts = counted.uncountedAttempts + (isUncounted(failure) ? 1 : 0);
-    this.#count = { ...counted, uncountedAttempts, newestFailed: attempt };
+    const waits = counted.waits + (isWait(failure) ? 1 : 0);
+    this.#count = { ...counted, uncountedAttempts, waits, newestFailed: attempt };
   }
 
   /** Restarts the count of attempts and time, because the run resumed at machine time `since`. */
   resetAttempts(since: number): void {
     const newestFailed = this.#count?.newestFailed ?? 0;
-    this.#count = { attemptsBefore: newestFailed, since, uncountedAttempts: 0, newestFailed };
+    this.#count = {
+      attemptsBefore: newestFailed,
+      since,
+      uncountedAttempts: 0,
+      waits: 0,
+      newestFailed,
+    };
   }
 
   /** Counts the operation as called at the Admit of its queued fork, which has this time and seq. */
@@ -463,8 +474,11 @@ export function isEngineFailure(failure: Failure): boolean {
 
 /** True if a failed attempt does not count towards the retry limit. */
 export function isUncounted(failure: Failure): boolean {
-  const isWait = failure.code === "ERR_RETRY_AFTER";
-  return (
-    (isWait && Reflect.get(errorOf(failure), "usesAttempt") === false) || isEngineFailure(failure)
-  );
+  return isWait(failure) || isEngineFailure(failure);
+}
+
+/** True for a `RetryAfter` that uses no attempt. */
+export function isWait(failure: Failure): boolean {
+  const isRequest = failure.code === "ERR_RETRY_AFTER";
+  return isRequest && Reflect.get(errorOf(failure), "usesAttempt") === false;
 }

@@ -216,6 +216,30 @@ test.each([
   await expect(node.run(workflow)).rejects.toMatchObject({ cause: { attempts } });
 });
 
+test.each([0, -5, 1])("RetryAfter(%d) that uses no attempt waits for a second", async (delay) => {
+  const refuse = (): never => {
+    throw new RetryAfter(delay, { usesAttempt: false });
+  };
+  const options = { totalTimeout: "4500ms" } as const;
+  const workflow = defineWorkflow({ name: "eager", version: 1 }, async (ctx) =>
+    ctx.step("call", ({ attempt }) => attempt > 20 || refuse(), options),
+  );
+  const node = await Harness.open({ workflows: [workflow] });
+  await expect(node.run(workflow)).rejects.toMatchObject({ cause: { attempts: 5 } });
+});
+
+test("waits that use no attempt do not raise the backoff, also across a restart", async () => {
+  const retry = { initialInterval: "1s", maximumInterval: "1h", jitter: "none" } as const;
+  const workflow = patient({ retry, totalTimeout: "11500ms" }, false);
+  const before = await Harness.open({ workflows: [workflow] });
+  await before.start(workflow, undefined, { workflowId: "w" });
+  await before.advance(4500);
+  await before.crash();
+  const { disk, scheduler } = before;
+  const node = await Harness.open({ workflows: [workflow], disk, scheduler });
+  expect(await node.wait(node.get(workflow, "w").waitForCompletion())).toBe(11);
+});
+
 test("RetryAfter refuses a usesAttempt that is no boolean", () => {
   expect(() => new RetryAfter("1s", { usesAttempt: 0 as never })).toThrow(/usesAttempt.*boolean/);
 });
