@@ -6,6 +6,8 @@ type Warning = readonly [fields: Readonly<Record<string, string>>, message: stri
 
 const AWS =
   "schedule reads the first of six cron fields as seconds; for the times of AWS, use this";
+const QUARTZ =
+  "schedule numbers the weekdays of its cron from Sunday as 0, and Quartz from Sunday as 1; for Quartz's times, use this";
 const DAYS =
   "schedule runs when either day field of its cron matches, and crontab only when both do; for crontab's times, use this";
 const ZONE =
@@ -35,13 +37,21 @@ export function* timingWarnings({
     const fields = cron.split(" ");
     const [day = "*", , weekday = "*"] = fields.slice(-3);
     if (fields.length === 6 && (fields[2] === "?" || fields[4] === "?")) {
-      // AWS ends with the year, and counts weekdays from Sunday as 1.
-      const weekdays = fields[4]?.replaceAll(/(?<![#/])[1-7]/g, (one) => `${Number(one) - 1}`);
+      // AWS ends with the year.
+      const weekdays = fromZero(fields[4] ?? "");
       yield [{ cron, use: [...fields.slice(0, 4), weekdays].join(" ").replaceAll("?", "*") }, AWS];
+    } else if (fields.length === 6 && day === "?" && fromZero(weekday) !== weekday) {
+      yield [{ cron, use: fields.with(3, "*").with(5, fromZero(weekday)).join(" ") }, QUARTZ];
     } else if (/^(\*.* [^+]|.* \*)/.test(`${day} ${weekday}`) && !isAny(day) && !isAny(weekday)) {
       yield [{ cron, use: [...fields.slice(0, -1), `+${weekday}`].join(" ") }, DAYS];
     }
   }
+}
+
+/** Renumbers weekdays that count from Sunday as 1. A field with a weekday 0 does not. */
+function fromZero(weekdays: string): string {
+  if (weekdays.includes("0")) return weekdays;
+  return weekdays.replaceAll(/(?<![#/])[1-7]/g, (one) => `${Number(one) - 1}`);
 }
 
 function isAny(field: string): boolean {

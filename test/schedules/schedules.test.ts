@@ -146,6 +146,9 @@ test.each([
 test.each([
   { timing: { cron: "0 12 * * ? *" }, use: "0 12 * * *", first: "2026-01-01T12:00" },
   { timing: { cron: "0 12 ? * 2 *" }, use: "0 12 * * 1", first: "2026-01-05T12:00" },
+  { timing: { cron: "0 0 12 ? * 2" }, use: "0 0 12 * * 1", first: "2026-01-05T12:00" },
+  { timing: { cron: "0 0 12 ? * 6L" }, use: "0 0 12 * * 5L", first: "2026-01-30T12:00" },
+  { timing: { cron: "0 0 12 ? * 6#3" }, use: "0 0 12 * * 5#3", first: "2026-01-16T12:00" },
   { timing: { cron: "0 9 */1 * 3" }, use: "0 9 */1 * +3", first: "2026-01-07T09:00" },
   { timing: { cron: "0 9 2-9 * */3" }, use: "0 9 2-9 * +*/3", first: "2026-01-03T09:00" },
   {
@@ -170,6 +173,7 @@ test("expressions and zones with one meaning get no warning", async () => {
   const logger = recordingLogger(lines);
   await using runtime = await TestRuntime.open({ workflows: [report], logger });
   const cron = ["0 0 12 * * ?", "0 0 12 ? * MON", "0 0 1 * MON", "0 0 */2 * *", "@daily"];
+  cron.push("0 0 12 ? * MON#2", "0 0 12 ? * 0-4");
   for (const timeZone of ["UTC", "GMT", "CET", "Asia/Dhaka"]) {
     await runtime.schedule(report, { scheduleId: "s", input: "0m", cron, timeZone });
   }
