@@ -128,7 +128,7 @@ export class ProgressWatch {
       this.#watched.delete(reason);
       if (isStalled) this.#options.logger.info({ reason }, "stalled work has moved or ended");
     } else {
-      if (!isMissing) watched.checks += 1;
+      if (!isMissing && (isStalled || !this.#waitsForLog(reason))) watched.checks += 1;
       if (isStalled || watched.checks < CHECKS_PER_TIMEOUT) return;
       const forMs = watched.checks * this.everyMs;
       const fields = { reason, description: DESCRIPTIONS[reason], forMs };
@@ -137,6 +137,12 @@ export class ProgressWatch {
         "work is stalled",
       );
     }
+  }
+
+  /** True if the log stands still, which explains why work of this kind does. */
+  #waitsForLog(reason: Reason): boolean {
+    if (reason === "commit" || reason === "label") return false;
+    return this.#watched.get("commit")?.moved === this.#movedOf("commit");
   }
 
   /** Returns a count that grows while work of this kind moves. Work without one does not wait behind other work. */

@@ -98,6 +98,16 @@ test.each(CAUSES)("reports $cause once, and asks for a transfer", async ({ reaso
   expect(stalls().filter((fields) => fields["reason"] === reason)).toHaveLength(1);
 });
 
+test("does not report the timers that a stalled log keeps from firing", async () => {
+  const { node, workflow, watch, stalls } = await bench();
+  await node.start(workflow, 1);
+  await node.advance(500);
+  node.log.commitsAtOnce = false;
+  await watch(60);
+  expect(stalls()).toMatchObject([{ reason: "commit" }]);
+  expect(node.group.progress.reasons.filter(({ forMs }) => forMs > 0)).toHaveLength(1);
+});
+
 test("reports a timer that the leader has lost", async () => {
   const { node, workflow, watch, stalls } = await bench({}, { stallTimeoutMs: 5000 });
   vi.spyOn(DueTimers.prototype, "add").mockReturnValue();
