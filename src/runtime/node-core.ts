@@ -404,6 +404,10 @@ export class NodeCore {
       commitIndex: async () => (await host.figures()).commitIndex,
       link: host.link,
       stepLink: host.stepLink,
+      voters: () => {
+        const { members, database } = host.admin.info();
+        return database ? [] : members.filter(({ role }) => role === "voter");
+      },
       housekeeping: options.housekeeping ?? scheduler,
       logger: forTurns(logger),
       userLogger: forTurns(options.userLogger ?? logger),

@@ -273,7 +273,7 @@ export class WorkflowEngine implements ExecutorOwner {
 
   /** Handles a worker's reports on the steps assigned to it. Returns true if the worker may not stop yet. */
   reported(reports: StepReports): boolean {
-    return this.#dispatcher.workers.reported(reports);
+    return this.#dispatcher.reported(reports);
   }
 
   /** Called when this node leads in `term` and has applied everything before the term's first entry. */

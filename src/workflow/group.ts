@@ -100,6 +100,8 @@ interface WorkflowGroupOptions {
   readonly commitIndex?: (() => Promise<number>) | undefined;
   /** Link for steps that run on other nodes. @defaultValue null: there are no other nodes */
   readonly stepLink?: StepLink | null | undefined;
+  /** @defaultValue none */
+  readonly voters?: StepDependencies["voters"] | undefined;
   /** Link to leaders on other nodes. @defaultValue null: there are no other nodes */
   readonly link?: LeaderLink | null | undefined;
   readonly listener: GroupListener;
@@ -488,7 +490,7 @@ export class WorkflowGroup {
 
   /** Returns undefined when there are no other nodes. */
   #stepDependencies(): StepDependencies | undefined {
-    const { stepLink = null, ids } = this.#options;
+    const { stepLink = null, ids, voters = () => [] } = this.#options;
     if (stepLink === null) return undefined;
     const applyLoop = this.#applyLoop;
     const isItself = (replicaId: number): boolean =>
@@ -497,6 +499,7 @@ export class WorkflowGroup {
       link: linkWithItself(stepLink, isItself, () => this.steps),
       bootId: ids.id16(),
       members: () => applyLoop.machine.members(),
+      voters,
       replicaId: () => applyLoop.leaderReplicaId,
       appliedIndex: () => applyLoop.appliedIndex,
       appliedThrough: (index) => applyLoop.appliedThrough(index),

@@ -93,3 +93,62 @@ test("a step that its only worker has refused starts after a transfer", async ()
   expect(await cluster.wait(ended)).toMatchObject([{ nodeId: follower, attempt: 1 }]);
   await cluster.close();
 });
+
+/** Closes a node, and returns how long that took. */
+async function closeMs({ cluster }: StepsWorld, nodeId: string): Promise<number> {
+  const core = cluster.core(nodeId);
+  const before = cluster.scheduler.now();
+  cluster.forget(nodeId);
+  await core.close({ drainMs: 10_000 });
+  return cluster.scheduler.now() - before;
+}
+
+test.each([
+  { runOn: "any", gapMs: 0 },
+  { runOn: "others", gapMs: 0 },
+  { runOn: "any", gapMs: 100 },
+] as const)(
+  "closing all nodes $gapMs ms apart interrupts no step on $runOn",
+  async ({ runOn, gapMs }) => {
+    const steps = await StepsWorld.open();
+    const { cluster, many } = steps;
+    const nodes = [...steps.others, steps.leader];
+    await cluster.advance(200);
+    await steps.start({ count: 1, ms: 2000, options: { ...ONCE, runOn } });
+    await cluster.advance(200);
+    const closed: Promise<number>[] = [];
+    for (const nodeId of nodes) {
+      closed.push(closeMs(steps, nodeId));
+      if (gapMs > 0) await cluster.advance(gapMs);
+    }
+    const took = await cluster.wait(Promise.all(closed));
+    await cluster.wait(Promise.all(nodes.map((nodeId) => cluster.start(nodeId))));
+    await cluster.waitForLeader();
+    const run = cluster.node(steps.leader).getRun(many, "w");
+    expect(await cluster.wait(run.waitForCompletion())).toHaveLength(1);
+    expect(Math.max(...took)).toBeLessThan(5000);
+    await cluster.close();
+  },
+);
+
+test("followers that restart in turn do not wait for the leader's steps", async () => {
+  const steps = await StepsWorld.open();
+  const { cluster } = steps;
+  await steps.start({ count: 1, ms: 60_000, options: { ...ONCE, runOn: "any" } });
+  await cluster.advance(200);
+  for (const nodeId of steps.others) {
+    expect(await cluster.wait(closeMs(steps, nodeId))).toBeLessThan(100);
+    await cluster.advance(5000);
+    await cluster.wait(cluster.start(nodeId));
+    await cluster.advance(200);
+  }
+  await cluster.close();
+});
+
+test("the followers of an idle leader close at once", async () => {
+  const steps = await StepsWorld.open();
+  await steps.run({ count: 1, ms: 1 });
+  const closed = Promise.all(steps.others.map((nodeId) => closeMs(steps, nodeId)));
+  expect(Math.max(...(await steps.cluster.wait(closed)))).toBeLessThan(100);
+  await steps.cluster.close();
+});

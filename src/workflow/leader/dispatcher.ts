@@ -8,6 +8,7 @@
  * While a restored cluster is held, steps and calls to other runs get no task, no timer fires, and no function ends its run. Values and the
  * results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request that ends the hold.
  */
+
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
@@ -18,6 +19,7 @@ import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
 import type { AfterFailure } from "../../model/commands/call-facts.ts";
 import { type Command, type RunFork } from "../../model/commands/command.ts";
+import type { StepReports } from "../../model/commands/step-messages.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
 import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
 import { operationStateKey } from "../../model/state/state-keys.ts";
@@ -138,6 +140,14 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** True while step functions are running here or their results are not committed yet. */
   get hasRunningSteps(): boolean {
     return this.#attempts.size > 0;
+  }
+
+  /** Handles a worker's reports. Without reports it signs off; returns true if it must ask again. */
+  reported(reports: StepReports): boolean {
+    if (this.workers.reported(reports)) return true;
+    // The results of the steps in flight can only be committed while a majority is up.
+    const isSignOff = reports.reports.length === 0;
+    return isSignOff && this.#drains.isBusy && this.workers.isNeededForMajority(reports.replicaId);
   }
 
   get isDraining(): boolean {

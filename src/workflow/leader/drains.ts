@@ -13,6 +13,11 @@ export class Drains {
     this.#hasRunningSteps = hasRunningSteps;
   }
 
+  /** True while a drain would have to wait. */
+  get isBusy(): boolean {
+    return this.#following > 0 || this.#hasRunningSteps();
+  }
+
   /** Calls back when nothing is in flight and all live workflow functions have consumed their events. */
   wait(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#waiting.push(onDrained);
@@ -29,7 +34,7 @@ export class Drains {
 
   /** Notifies the waiting callers if the drain is complete. */
   check(): void {
-    if (this.#following > 0 || this.#hasRunningSteps()) return;
+    if (this.isBusy) return;
     const callbacks = this.#waiting;
     this.#waiting = [];
     for (const onDrained of callbacks) onDrained();

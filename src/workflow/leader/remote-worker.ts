@@ -114,7 +114,12 @@ export class RemoteWorker implements StepWorker {
 
   /** Whether the worker accepts steps at all, even if it is full. */
   get isOpen(): boolean {
-    return this.#state === "open" && this.#lastAnswer?.isDraining !== true;
+    return this.#state === "open" && !this.isDraining;
+  }
+
+  /** Whether its last response showed a drain. */
+  get isDraining(): boolean {
+    return this.#lastAnswer?.isDraining === true;
   }
 
   /** True for a short time after the worker was too slow to start its only attempt. */

@@ -36,6 +36,8 @@ export interface StepDependencies {
   /** The boot id: random bytes that identify this process. */
   readonly bootId: Uint8Array;
   readonly members: () => Members;
+  /** Returns the nodes of which a commit needs a majority; none if the log is in a database. */
+  readonly voters: () => readonly { readonly nodeId: string; readonly isConnected: boolean }[];
   /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
   readonly appliedIndex: () => number;

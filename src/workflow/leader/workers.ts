@@ -167,6 +167,21 @@ export class Workers {
     return false;
   }
 
+  /** True if a draining worker votes, and the voters that stay are no majority. */
+  isNeededForMajority(replicaId: number): boolean {
+    const voters = this.#options.steps?.voters() ?? [];
+    const asking = this.#others.get(replicaId);
+    if (!voters.some(({ nodeId }) => nodeId === asking?.nodeId)) return false;
+    const draining = [...this.#others.values()].filter((one) => one.isDraining || one === asking);
+    const staying = voters.filter(
+      ({ nodeId, isConnected }) => isConnected && !draining.some((one) => one.nodeId === nodeId),
+    );
+    if (2 * staying.length > voters.length) return false;
+    // One of them may have restarted since its last response.
+    for (const worker of draining) if (worker !== asking) worker.sendAssignments();
+    return true;
+  }
+
   /** Creates a step's placement. Returns null if it needs none because it can only run here and no limit applies. */
   placementOf(task: Task, work: StepWork): StepPlacement | null {
     const { runOn, queues, priority } = work.settings;

@@ -433,7 +433,7 @@ export class AssignedSteps {
   }
 
   /**
-   * Resolves when the leader knows that this node drains and expects no report from it, or cannot be reached. An assignment that crossed
+   * Resolves when the leader knows that this node drains and needs neither a report nor a vote from it, or cannot be reached. An assignment that crossed
    * the end of the node would be lost, and the leader could not know that it never started. A request without reports asks for that, and
    * an empty response confirms it.
    */
