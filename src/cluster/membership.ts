@@ -217,7 +217,11 @@ function nextChanges(status: Status, goal: Goal): ConfChangeSingle[] {
   }
   const leavers = voters.filter((peerId) => !desired.has(peerId) && peerId !== status.id);
   if (leavers.length > 1 && !isMajorityActive(voters, status)) return [];
-  // Remove dead voters first: while the live ones still vote, every later change has a quorum.
+  // Remove dead voters first: while the live ones still vote, every later change has a quorum. One that has just died still counts as
+  // active, but has fewer entries.
+  const matchOf = (peerId: number): number =>
+    status.progress.find(({ id }) => id === peerId)?.match ?? 0;
+  leavers.sort((one, other) => matchOf(one) - matchOf(other));
   const gone = leavers.find((peerId) => !isActive(peerId, status)) ?? leavers[0];
   const hasVacancy = voters.filter((peerId) => desired.has(peerId)).length < votersMax;
   const learner = hasVacancy ? readyLearner(status, goal) : undefined;
