@@ -47,6 +47,8 @@ export interface SourceRun {
   readonly isComplete: boolean;
   /** Seq at which the run was suspended. Only a data directory shows it. */
   readonly suspendedThrough?: number | null;
+  /** Keys of running children that have no cancel request. Only a node shows them. */
+  readonly uncancelled?: readonly string[];
   readonly file?: string;
 }
 
@@ -128,6 +130,7 @@ async function nodeRun(client: ApiClient, name: RunName): Promise<SourceRun | nu
       runNumber,
       pending: keysOf(operations),
       recorded: keysOf(recorded),
+      uncancelled: keysOf(run.children.filter((child) => child.isCancelRequested === false)),
       isComplete,
     };
   } catch (error) {

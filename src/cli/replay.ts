@@ -6,13 +6,14 @@ import { Console } from "node:console";
 import { isAbsolute, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { NonDeterminismError, NonDurableAwaitError } from "../errors/index.ts";
-import { isBuiltIn } from "../model/base/names.ts";
+import { isBuiltIn, isGraph } from "../model/base/names.ts";
 import { compensatedSaga } from "../model/base/operation-key.ts";
 import { decodeFailureHandler } from "../model/commands/failure-handler.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { decodePayload } from "../model/values/payload-codec.ts";
 import { checkStart, feedHistory, openReplay } from "../testing/replay-history.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
+import { INTERPRETER_WAIT } from "../workflow/calls/run-reader.ts";
 import type { ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
 import { isPatchKey } from "../workflow/execution/patches.ts";
@@ -93,7 +94,8 @@ export async function* replayAll(
       yield { ...name, outcome: "blocked", reason, location: null };
     } else {
       const replayed = openReplay(definition, run.events, runNumber ?? 1, run.suspendedThrough);
-      const verdict = await verdictOf(replayed, run).finally(() => replayed.close());
+      const judged = verdictOf(replayed, run, isGraph(definition));
+      const verdict = await judged.finally(() => replayed.close());
       const isOpen = runNumber !== null && verdict.outcome !== "blocked";
       const reason = isOpen ? missingLater(run.events, registry, isSkipped) : null;
       yield {
@@ -131,7 +133,11 @@ function missingLater(
   }
 }
 
-async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict> {
+async function verdictOf(
+  replayed: ReplayedRun,
+  run: SourceRun,
+  isOfGraph: boolean,
+): Promise<Verdict> {
   const { executor, mismatches } = replayed;
   // A leader answers a marker in the same way: with false while the state has an operation that the function has not created.
   const isOld = (): boolean => run.recorded.some((key) => !executor.operations.isCreated(key));
@@ -149,10 +155,12 @@ async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict
       location: locationOf(executor.lastCall),
     };
   }
+  for (const key of run.pending)
+    if (!executor.operations.isCreated(key)) executor.throws?.reopenFor(key);
   const thrown = executor.throws?.first;
   if (thrown !== undefined && hasGotFurther(executor, run))
     return thrownVerdict(executor, thrown.error, `waits for ${listed(run.pending)}`);
-  const reason = divergence(executor, run);
+  const reason = divergence(executor, run, isOfGraph);
   if (reason !== null)
     return { outcome: "diverges", reason, location: locationOf(executor.lastCall) };
   const [mismatch] = mismatches;
@@ -167,10 +175,12 @@ async function verdictOf(replayed: ReplayedRun, run: SourceRun): Promise<Verdict
 }
 
 /** True if the run waits for something that a function with an open throw has not reached. */
-function hasGotFurther(executor: RunExecutor, { pending, isComplete }: SourceRun): boolean {
+function hasGotFurther(executor: RunExecutor, run: SourceRun): boolean {
+  const { pending, isComplete, uncancelled = [] } = run;
   const { operations, fork, ending, isPaused } = executor;
   if (pending.some((key) => !operations.isCreated(key) && fork?.holds(key) !== true)) return true;
   if (!isComplete || isPaused || pending.length === 0) return false;
+  if (uncancelled.some((key) => operations.cancelledChildren?.has(key))) return true;
   const isNew = ({ key }: { key: string }): boolean =>
     compensatedSaga(key) !== undefined && !pending.includes(key);
   return ending?.type === "RunFail" || [...executor.pending()].some(isNew);
@@ -193,11 +203,14 @@ function blockReason(error: unknown): string {
 }
 
 /** Compares what the run waits for with what the replayed function waits for. Operations that have not ended are in no history. */
-function divergence(executor: RunExecutor, run: SourceRun): string | null {
+function divergence(executor: RunExecutor, run: SourceRun, isOfGraph: boolean): string | null {
   if (executor.state === "closed") return null;
   const { ending, operations } = executor;
   const known = new Set(run.pending);
-  const added = Array.from(executor.pending(), ({ key }) => key).filter((key) => !known.has(key));
+  // A node does not list the waits of a graph's interpreter.
+  const isKnown = (key: string): boolean =>
+    known.has(key) || (isOfGraph && INTERPRETER_WAIT.test(key));
+  const added = Array.from(executor.pending(), ({ key }) => key).filter((key) => !isKnown(key));
   const dropped = run.pending.filter((key) => !operations.isCreated(key));
   const ends = `the code ${ending?.type === "RunFail" ? "fails" : "ends"} the run`;
   if (dropped.length > 0) {

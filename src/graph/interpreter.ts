@@ -155,9 +155,9 @@ export class Interpreter {
       if (this.#failure === null) return this.#state.value;
       const { error } = this.#failure;
       this.#noteDeadLetters();
-      await (this.#support.rules.waitsForCleanUp
-        ? this.#undo(error)
-        : undoByRules1(this.#ctx, this.#done));
+      const { waitsForCleanUp } = this.#support.rules;
+      if (!waitsForCleanUp) this.#support.threw(error);
+      await (waitsForCleanUp ? this.#undo(error) : undoByRules1(this.#ctx, this.#done));
       throw error;
     } finally {
       this.#support.close();
@@ -665,6 +665,7 @@ export class Interpreter {
       this.#failure ??= { error };
       return;
     }
+    if (node?.flow !== undefined) this.#support.handled(error, nodeName);
     if (node?.onFailure !== undefined) {
       try {
         const nexts = node.onFailure(reason, this.#state.value, config);

@@ -161,6 +161,8 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
 export interface ChildAnswer extends RunRow {
   /** Key of the parent's operation that started it. */
   readonly key: string;
+  /** Whether it has been asked to cancel. Absent once it has ended. */
+  readonly isCancelRequested?: boolean | undefined;
 }
 
 /** `GET /approvals`: the runs that wait for an approval, newest first, at most 50. The newest 500 running runs of each workflow are searched. */

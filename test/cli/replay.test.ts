@@ -1,6 +1,12 @@
 // Goal: a replay reports what changed code would do with each run in flight, and reports nothing for unchanged code. Method: a real node
 // with one waiting run of each case, read through its server, then from its stopped directory. The command itself is in replay.slow.ts.
-import { defineWorkflow, registerType, type WorkflowContext, WorkflowRuntime } from "raftwork";
+import {
+  defineGraph,
+  defineWorkflow,
+  registerType,
+  type WorkflowContext,
+  WorkflowRuntime,
+} from "raftwork";
 import { serve } from "raftwork/server";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { type ReplayResult, replayAll } from "../../src/cli/replay.ts";
@@ -30,6 +36,7 @@ const sleeps: Body = async (ctx) => {
 };
 const waits: Body = async (ctx) => ctx.waitForSignal("go");
 const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => sleeps(ctx));
+const idle = defineWorkflow({ name: "idle", version: 1 }, async (ctx) => waits(ctx));
 
 const CASES: readonly Case[] = [
   {
@@ -68,6 +75,18 @@ const CASES: readonly Case[] = [
     after: (ctx) => ctx.saga("order", () => Promise.reject(new Error("bug"))),
     expected: "blocked: waits for order#0/signal:go#0, but the code throws Error: bug",
     stopped: "diverges: the code fails the run",
+  },
+  {
+    name: "the code throws in a saga before it awaits a child",
+    before: (ctx) =>
+      ctx.saga("order", (saga) => saga.runChild(idle, undefined, { workflowId: "c" })),
+    after: (ctx) =>
+      ctx.saga("order", async (saga) => {
+        await saga.startChild(idle, undefined, { workflowId: "c" });
+        throw new Error("bug");
+      }),
+    expected: "blocked: waits for order#0/child:idle#0, but the code throws Error: bug",
+    stopped: "same",
   },
   {
     name: "the code throws before a completed step",
@@ -163,6 +182,21 @@ const busy = defineWorkflow({ name: "busy", version: 1, runTimeout: "9d" }, asyn
   ]);
 });
 const paused = defineWorkflow({ name: "paused", version: 1 }, async (ctx) => waits(ctx));
+const graphOf = (side: "before" | "after") =>
+  defineGraph({
+    name: "graph",
+    version: 1,
+    start: "wait",
+    nodes: {
+      wait: {
+        flow: async (ctx) => {
+          if (side === "after") throw new Error("bug");
+          await ctx.waitForSignal("go");
+        },
+        onFailure: () => [],
+      },
+    },
+  });
 
 const dataDir = suiteDirectory();
 type Results = Map<string, ReplayResult>;
@@ -177,7 +211,8 @@ async function historyLengths(runtime: WorkflowRuntime): Promise<number[]> {
 
 async function results(side: "before" | "after", flags: SourceFlags): Promise<Results> {
   const registry = new Registry();
-  for (const workflow of [...workflowsOf(side), child, busy, paused]) registry.add(workflow);
+  for (const workflow of [...workflowsOf(side), graphOf(side), child, idle, busy, paused])
+    registry.add(workflow);
   const all: Results = new Map();
   for await (const one of replayAll(registry, sourceRuns([], flags), {})) {
     all.set(one.workflowId, one);
@@ -190,12 +225,13 @@ afterAll(() => void vi.unstubAllEnvs());
 beforeAll(async () => {
   hideSuiteVariables();
   const before = workflowsOf("before");
-  const workflows = [...before, child, busy, paused];
+  const workflows = [...before, graphOf("before"), child, idle, busy, paused];
   await using runtime = await WorkflowRuntime.open({ dataDir, workflows, logLevel: "silent" });
   for (const workflow of [...before, busy, paused]) {
     await runtime.startWorkflow(workflow, undefined, { workflowId: workflow.name });
   }
   await runtime.startWorkflow(child, undefined, { workflowId: "delayed", startDelay: "1d" });
+  await runtime.startWorkflow("graph", { initialState: {} }, { workflowId: "graph" });
   await runtime.schedule(child, { scheduleId: "yearly", every: "365d" });
   await runtime.getRun("paused").pause();
   await runtime.getRun("paused").signal("go", true);
@@ -230,7 +266,13 @@ test.each(CASES)("$name", ({ name, expected, stopped = expected }) => {
 
 test.each(["node", "stopped"] as const)("unchanged code is the same for every run (%s)", (from) => {
   expect(Array.from(found[from].before.values(), verdict)).toEqual(
-    Array.from({ length: CASES.length + 4 }, () => "same"),
+    Array.from({ length: CASES.length + 6 }, () => "same"),
+  );
+});
+
+test("a throw that the onFailure of a graph node takes is reported", () => {
+  expect(verdict(found.node.after.get("graph"))).toBe(
+    "blocked: waits for wait#0/signal:go#0, but the code throws Error: bug",
   );
 });
 

@@ -6,6 +6,7 @@ import { type AnyWorkflow, defineGraph, defineWorkflow } from "raftwork";
 import { TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
 import { type Context, workflowOf } from "../support/workflows.ts";
 
@@ -37,6 +38,11 @@ const around =
   };
 const sleeps = around((ctx) => ctx.sleep("30d"));
 const waits = around((ctx) => ctx.waitForSignal("go"));
+const awaitsChild: Body = async (ctx, line) => {
+  const started = await ctx.startChild(child);
+  line();
+  await started.waitForCompletion();
+};
 const inSaga =
   (body: Body): Body =>
   (ctx, line) =>
@@ -57,7 +63,7 @@ const inUpdate =
     await ctx.waitForSignal("close");
   };
 const inGraph =
-  (body: Body): Program =>
+  (body: Body, onFailure?: () => { nodeName: "harm" }[]): Program =>
   (line) =>
     defineGraph({
       name: "w",
@@ -65,7 +71,10 @@ const inGraph =
       start: "harm",
       nodes: {
         harm: { run: () => ({ nextNodes: [{ nodeName: "wait" }] }), compensate: nothing },
-        wait: { flow: async (ctx) => void (await body(ctx as never, line)) },
+        wait: {
+          flow: async (ctx) => void (await body(ctx as never, line)),
+          ...(onFailure && { onFailure }),
+        },
       },
     });
 
@@ -107,6 +116,38 @@ const CASES: readonly Case[] = [
   },
   { name: "sleeps in a graph", program: inGraph(sleeps), harmless: 1 },
   { name: "waits in a graph", program: inGraph(waits), needsSuspension: true, harmless: 1 },
+  {
+    name: "sleeps in a node with onFailure",
+    program: inGraph(sleeps, () => [{ nodeName: "harm" }]),
+    harmless: 1,
+  },
+  {
+    name: "waits in a node with onFailure",
+    program: inGraph(waits, () => [{ nodeName: "harm" }]),
+    needsSuspension: true,
+    harmless: 1,
+  },
+  {
+    name: "waits in a node whose onFailure ends the graph",
+    program: inGraph(waits, () => []),
+    needsSuspension: true,
+    harmless: 1,
+  },
+  { name: "awaits a child in a saga", program: plain(inSaga(awaitsChild)), needsSuspension: true },
+  {
+    name: "awaits a child in a graph",
+    program: inGraph(awaitsChild),
+    needsSuspension: true,
+    harmless: 1,
+  },
+  {
+    name: "has answered an update",
+    program: plain(async (ctx, line) => {
+      ctx.onUpdate("call", { handle: () => line() });
+      await ctx.sleep("30d");
+    }),
+    call: "update",
+  },
   {
     name: "has continued as new",
     program: plain((ctx, line) => (ctx.runNumber === 1 ? ctx.continueAsNew() : sleeps(ctx, line))),
@@ -233,10 +274,83 @@ test("a run that is suspended between two attempts of a compensation still fails
 test("a sleep that the new code leaves out is dropped, and a later throw fails the run", async () => {
   await using runtime = await TestRuntime.open({ workflows: [plain(sleeps)(nothing)] });
   const run = await runtime.startWorkflow("w");
-  await runtime.sleep("1h");
+  await runtime.sleep("10s");
   const changed = around((ctx) => ctx.step("mail", nothing).then(bug));
   await runtime.restart({ workflows: [plain(changed)(nothing), alert] });
   expect(await errorOf(run.waitForCompletion())).toMatchObject({
     cause: { message: "no address" },
   });
+});
+
+async function idle(runtime: Kit): Promise<void> {
+  for (let left = 8; left > 0; left -= 1) await runtime.sleep("1m");
+}
+
+test("a saga that the end of its child wakes is blocked", async () => {
+  const program = plain(inSaga(awaitsChild));
+  await using runtime = await TestRuntime.open({ workflows: [program(nothing), alert, child] });
+  const run = await runtime.startWorkflow("w");
+  await idle(runtime);
+  await runtime.restart({ workflows: [program(bug), alert, child] });
+  await runtime.sleep("31d");
+  expect(await run.describe()).toMatchObject({ waitingFor: "blocked" });
+  await runtime.restart({ workflows: [program(nothing), alert, child] });
+  await run.waitForCompletion();
+  expect(runtime.executions("harm")).toBe(0);
+});
+
+test("a saga that has failed and waits long for the clean-up of its child still compensates", async () => {
+  const slow = defineWorkflow({ name: "child", version: 1 }, async (ctx) =>
+    ctx.scope("end", (inner) => inner.sleep("30d"), { shield: true }),
+  );
+  const workflows = [plain(inSaga(awaitsChild))(bug), alert, slow];
+  await using runtime = await TestRuntime.open({ workflows });
+  const run = await runtime.startWorkflow("w");
+  await idle(runtime);
+  await runtime.restart();
+  await idle(runtime);
+  expect(await errorOf(run.waitForCompletion())).toMatchObject({
+    cause: { message: "no address" },
+  });
+});
+
+test("a node that has really failed does not keep new code from leaving out a later sleep", async () => {
+  const graph = (isSleeping: boolean): AnyWorkflow =>
+    defineGraph({
+      name: "w",
+      version: 1,
+      start: "first",
+      nodes: {
+        first: { flow: async () => bug(), onFailure: () => [{ nodeName: "second" }] },
+        second: { flow: async (ctx) => void (isSleeping && (await ctx.sleep("30d"))) },
+      },
+    });
+  await using runtime = await TestRuntime.open({ workflows: [graph(true)] });
+  const run = await runtime.startWorkflow("w", { initialState: {} });
+  await idle(runtime);
+  await runtime.restart();
+  expect(await run.describe()).toMatchObject({ waitingFor: "operation" });
+  await runtime.restart({ workflows: [graph(false)] });
+  // Loads the run before its timer fires.
+  await run.describe();
+  expect(await run.waitForCompletion()).toEqual({});
+});
+
+test.each([
+  { body: sleeps, warning: "drops a timer" },
+  { body: waits, warning: "ends where the run was suspended" },
+])("a throw that the function catches warns that it $warning", async ({ body, warning }) => {
+  const lines: LogLine[] = [];
+  const program = plain((ctx, line) => body(ctx, line).catch(() => "error"));
+  const logger = recordingLogger(lines);
+  const count = (): number => lines.filter(({ message }) => message.includes(warning)).length;
+  await using runtime = await TestRuntime.open({ workflows: [program(nothing), alert], logger });
+  const run = await runtime.startWorkflow("w");
+  await idle(runtime);
+  await runtime.restart();
+  await run.describe();
+  expect(count()).toBe(0);
+  await runtime.restart({ workflows: [program(bug), alert] });
+  await run.signal("other");
+  expect([await run.waitForCompletion(), count()]).toEqual(["error", 1]);
 });

@@ -80,6 +80,8 @@ const RULE_VERSIONS = {
   reportsFailedStarts: 3,
   /** Every leader records a graph's dead letters in the state, so a suspended run need not be loaded to find them. */
   notesDeadLetters: 3,
+  /** No leader records a suspension while a throw waits, as for a cancelled child. So a replay that throws at a suspension has diverged. */
+  suspendsWithoutThrows: 3,
 } as const;
 
 /** The rules of one version, by name. */

@@ -234,7 +234,9 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   stack,
   parent: v.nullable(v.object(runName)),
   ancestors: v.array(v.object(runName)),
-  children: v.array(v.object({ ...rowEntries, key: v.string() })),
+  children: v.array(
+    v.object({ ...rowEntries, key: v.string(), isCancelRequested: v.optional(v.boolean()) }),
+  ),
   childCount: v.number(),
   failedBecauseOf: v.nullable(runRow),
   awaitedSignals: v.array(v.object({ name: v.string(), schema: value })),

@@ -88,7 +88,9 @@ export class Children {
     const children: ChildAnswer[] = [];
     for (const child of failing.concat(open, ended).slice(0, CHILDREN_MAX)) {
       const row = rowOf(this.#node, await this.#find(run, child));
-      if (row !== null) children.push({ ...row, key: child.key });
+      const active = child.openId === undefined ? undefined : machine.activeRun(child.openId);
+      const state = active && { isCancelRequested: active.cancelRequested };
+      if (row !== null) children.push({ ...row, key: child.key, ...state });
       await this.#node.pause();
     }
     return { children, childCount: this.#children.size };

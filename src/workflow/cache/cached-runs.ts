@@ -321,6 +321,7 @@ export class CachedRuns {
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
     const seq = run.pauseSeq ?? run.lastSeq;
+    const isFailing = executor.throws?.isUnrecorded === true;
     if (isBacklog) dispatcher.backlog.add(slot);
     dropExecutor(slot);
     if (isBacklog) slot.progress.becomeBacklog();
@@ -332,7 +333,7 @@ export class CachedRuns {
       return;
     }
     const { workflowId } = run;
-    if (dispatcher.term !== null && !isRecordedAsSuspended(run)) {
+    if (dispatcher.term !== null && !isFailing && !isRecordedAsSuspended(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
       proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NO_OWNER });
     }

@@ -106,7 +106,7 @@ interface SearchOptions {
 /** An ended run has nothing to inspect. */
 const ENDED: RunInspection = { waitingFor: null, blockingError: null, keys: [] };
 /** The keys with which a graph waits for its nodes, and for the `canStart` of a registered one. */
-const INTERPRETER_WAIT = /^(end#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
+export const INTERPRETER_WAIT: RegExp = /^(end#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
 const GATE = /^canStart#\d+\/step:/;
 /** Maximum number of events in one answer. */
 const EVENTS_MAX = 1000;

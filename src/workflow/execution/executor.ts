@@ -387,6 +387,7 @@ export class RunExecutor implements TurnTaker {
       // That may have blocked the run.
       if (this.#halted) return;
     }
+    if (this.run.suspendedThrough !== null) this.#inspector.checkSuspension();
     if (this.#waits !== null) this.#waits = this.#inspector.checkWaits(this.#waits);
     const created = this.operations.takeCreated();
     if (this.hasResumed && this.consumedThrough === this.#cancelSeq) this.isPaused = false;

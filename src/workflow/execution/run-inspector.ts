@@ -110,6 +110,16 @@ export class RunInspector {
     return null;
   }
 
+  /** Called after a turn. A run is suspended only while it waits, unless it is paused or a queued fork. */
+  checkSuspension(): void {
+    const { run, ending, consumedThrough, isPaused, progress } = this.#executor;
+    if (ending === null || consumedThrough !== run.suspendedThrough || isPaused) return;
+    if (progress.state !== "catchingUp" || run.is("queuedFork")) return;
+    const message =
+      "the replayed function ends where the run was suspended; its code has changed, or has caught a new error";
+    this.#owner.warned(this.#executor, { message });
+  }
+
   /** Warns of a non-durable await, once per executor. */
   warnForeign(): void {
     if (this.#hasWarnedForeign) return;

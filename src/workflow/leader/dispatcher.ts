@@ -57,6 +57,9 @@ import { interruption, refOf, type Task, type TaskOptions, type TaskOwner } from
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
 
+const DROPS_TIMER =
+  "the replayed function drops a timer of the run; its code has changed, or has caught a new error";
+
 /** The leader's side of one group. */
 export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly group: number;
@@ -469,8 +472,13 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       // The run's own timers have keys that no operation can have.
       if (operations.get(key) !== undefined || key.startsWith("$")) continue;
       // The old branch of a patch may still create the operation: keep the timer until that is known.
-      if (executor.patches.isOpen && !operations.isCreated(key)) executor.lead.hasToCleanUp = true;
-      else this.#own.cancelTimer(slot, key);
+      if (executor.patches.isOpen && !operations.isCreated(key)) {
+        executor.lead.hasToCleanUp = true;
+        continue;
+      }
+      const { workflowId, runNumber } = slot.run;
+      if (!operations.isCreated(key)) this.logger.warn({ workflowId, runNumber, key }, DROPS_TIMER);
+      this.#own.cancelTimer(slot, key);
     }
     for (const [key, task] of slot.tasks) {
       if (operations.get(key) === undefined) this.#release(slot, task.operation);

@@ -10,12 +10,14 @@ import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { Metadata } from "../../../api/description.ts";
 import type { GraphNodeEvents } from "../../../api/events.ts";
 import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
+import { escapeName } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { INHERITED_CHILD_PREFIX, type Outcome } from "../../../model/commands/command.ts";
 import { failureOf, isInstance } from "../../../model/failure.ts";
 import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { DeadLettersNote, RunExecutor } from "../executor.ts";
+import { OpenThrows } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
@@ -208,6 +210,17 @@ export class GraphSupport {
       if (call.isCleaningUp && isInstance(error, SagaFailedError)) cleanUp.failure ??= error;
       throw error;
     }
+  }
+
+  /** Called when the graph fails under replay rules 0 and 1, whose undo is no saga. */
+  threw(error: unknown): void {
+    this.#executor.threw(error);
+  }
+
+  /** Called when the flow of a node has thrown. The graph may go on. */
+  handled(error: unknown, nodeName: string): void {
+    const throws = (this.#executor.throws ??= new OpenThrows(this.#executor));
+    throws.handled.set(`${escapeName(nodeName)}#`, { error, seq: this.eventIndex });
   }
 
   /** Called when the graph's function ends. */

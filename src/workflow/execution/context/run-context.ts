@@ -64,8 +64,6 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   readonly #calls: ScopeOperations;
   /** The enclosing saga; null if there is none. */
   readonly #saga: SagaRun | null;
-  /** True for the context of a graph's interpreter under replay rules 0 and 1, whose undo is a scope and no saga. */
-  #undoesInScope = false;
 
   /** `outer` holds the values inherited from an enclosing context, if there is one. */
   constructor(
@@ -215,8 +213,6 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     assertWellFormed(name, "ctx.scope: name");
     assertFunction(fn, "ctx.scope: fn");
     const run = (scope: Scope): Promise<T> => fn(this.#nested(scope));
-    if (this.#undoesInScope && name === "undo" && options?.shield === true)
-      this.#executor.threw(new Error("the graph has failed"));
     const running = runScope(this.#calls, { name, run, ...scopeBounds(this.#executor, options) });
     return this.#executor.trackPart(running, this.#calls.scope);
   }
@@ -284,7 +280,6 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** Only the interpreter of graphs calls it, once. */
   graphHost(): GraphSupport {
-    this.#undoesInScope = !this.#executor.call.rules.waitsForCleanUp;
     return this.#executor.graphHost();
   }
 

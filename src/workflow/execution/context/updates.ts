@@ -171,11 +171,14 @@ async function outcomeOf(
   executor: RunExecutor,
   { name, scope }: { readonly name: string; readonly scope: Scope },
   call: () => Promise<unknown>,
-): Promise<{ readonly outcome: Outcome; readonly thrown?: Thrown }> {
+): Promise<{ readonly outcome: Outcome; readonly thrown?: Thrown | undefined }> {
+  let hasReturned = false;
   try {
     const field = `answer of update ${JSON.stringify(name)}`;
     const limitBytes = executor.settings.payloadBytesMax;
-    const { payload } = encodeChecked(await call(), { field, limitBytes });
+    const result = await call();
+    hasReturned = true;
+    const { payload } = encodeChecked(result, { field, limitBytes });
     return { outcome: { type: "value", payload } };
   } catch (error) {
     const isCancelled =
@@ -183,7 +186,9 @@ async function outcomeOf(
     const failedSaga = isCancelled ? failedSagaIn(error) : null;
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
     const failure = failureOf(withContextAdvice(error));
-    return { outcome: { type: "failure", failure }, thrown: executor.threw(error) };
+    // A handler whose result is too large here has had its effect, and the limit may differ between nodes.
+    const thrown = hasReturned ? undefined : executor.threw(error);
+    return { outcome: { type: "failure", failure }, thrown };
   }
 }
 
@@ -204,10 +209,12 @@ async function answer(
   });
   try {
     await operation.promise;
+    // The caller was told that the update succeeded, so the run must not go on without its effect.
+    if (thrown !== undefined && outcome.type === "failure") thrown.answered = operation.key;
   } catch {
     // The error belongs to the update's caller.
   }
-  if (thrown !== undefined) executor.throws?.all.delete(thrown);
+  if (thrown !== undefined && thrown.answered === undefined) executor.throws?.all.delete(thrown);
 }
 
 /**
