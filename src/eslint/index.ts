@@ -1,7 +1,7 @@
 /** `raftwork/eslint`: lint rules for workflow functions. The module is a plugin for ESLint's flat config and for oxlint. */
 import { NON_DETERMINISTIC_CALLS } from "../util/non-deterministic-calls.ts";
 import type { Node, Source } from "./syntax.ts";
-import { child, contextMethod, declarationOf, nameOf, pathOf, placeOf } from "./syntax.ts";
+import { child, contextMethod, declarationOf, nameOf, pathOf, placeOf, usesOf } from "./syntax.ts";
 
 /** A rule, as ESLint and oxlint load it. */
 export interface LintRule {
@@ -47,6 +47,7 @@ function rootsOf(target: Node | null | undefined): Node[] {
 function collectionOf(source: Source, call: Node): Node | undefined {
   const callee = child(call, "callee");
   const object = child(callee, "object");
+  if (pathOf(source, callee) === "Object.assign") return call.arguments?.[0];
   if (/^(push|unshift)$/.test(nameOf(callee))) return object;
   if (!/^(set|add)$/.test(nameOf(callee))) return undefined;
   const init = child(declarationOf(source, object)?.parent, "init");
@@ -72,13 +73,23 @@ function contextInStep(source: Source, call: Node): string | undefined {
   return `\`${method}\` of the context cannot be called inside a step. Call it in the workflow function.`;
 }
 
+function isCondition(node: Node): boolean {
+  return child(node.parent, "test") === node || node.parent?.operator === "!";
+}
+
 function floatingCall(source: Source, call: Node): string | undefined {
-  const method = contextMethod(source, call);
+  const callee = child(call, "callee");
+  const isOfRun = contextMethod(source, child(callee, "object")) === "getRun";
+  const method = isOfRun ? nameOf(callee) : contextMethod(source, call);
   const { parent } = call;
+  if (!isOfRun && !RETURNS_PROMISE.test(method)) return undefined;
+  const declared = parent?.type === "VariableDeclarator" && parent.parent?.kind === "const";
+  if ([call, ...(declared ? usesOf(source, child(parent, "id")) : [])].some(isCondition))
+    return `The promise of this \`${method}\` is used as a condition, which always holds. Await it.`;
   const isDropped =
     parent?.type === "ExpressionStatement" ||
     (parent?.params !== undefined && nameOf(child(parent.parent, "callee")) === "forEach");
-  if (!isDropped || !RETURNS_PROMISE.test(method)) return undefined;
+  if (!isDropped) return undefined;
   return `The function does not wait for this \`${method}\`. Await it, return it or keep its promise.`;
 }
 

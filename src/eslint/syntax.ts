@@ -7,6 +7,8 @@ export interface Node {
   readonly name?: string;
   /** A node in a property, and a primitive in a literal. */
   readonly value?: unknown;
+  readonly kind?: string;
+  readonly operator?: string;
   readonly computed?: boolean;
   readonly params?: readonly Node[];
   readonly arguments?: readonly Node[];
@@ -17,7 +19,7 @@ export interface Node {
 
 type Child =
   | ("id" | "init" | "key" | "value" | "left" | "right" | "argument" | "callee" | "object")
-  | ("property" | "expression" | "source" | "imported" | "typeAnnotation" | "typeName");
+  | ("property" | "expression" | "source" | "imported" | "typeAnnotation" | "typeName" | "test");
 
 interface Variable {
   readonly defs: readonly { readonly name: Node }[];
@@ -74,6 +76,11 @@ function variableOf(source: Source, identifier: Node | undefined): Variable | un
 /** Returns the identifier that declares a variable; undefined for a global. */
 export function declarationOf(source: Source, identifier: Node | undefined): Node | undefined {
   return variableOf(source, identifier)?.defs[0]?.name;
+}
+
+/** Returns the references to a variable. */
+export function usesOf(source: Source, identifier: Node | undefined): Node[] {
+  return variableOf(source, identifier)?.references.map((one) => one.identifier) ?? [];
 }
 
 /** Returns the method's name if `call` is a call on a workflow context; otherwise "". */
