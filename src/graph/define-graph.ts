@@ -8,18 +8,21 @@ import { checkSchema, type StandardSchemaV1, withValidated } from "../api/standa
 import { GRAPH_SIGNALS, GRAPH_VENDOR } from "../model/base/names.ts";
 import { type GraphSchema, givenInput } from "./given-input.ts";
 import { buildPlan, type GraphPlan } from "./graph-plan.ts";
-import { isPlain } from "./graph-state.ts";
+import { type Change, difference, isPlain } from "./graph-state.ts";
 import { Interpreter } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import { type NextItem, nextItems } from "./outcome.ts";
 import { refuse } from "./refuse.ts";
 import type { Renewal } from "./renewal.ts";
+import { sizeOf } from "./state-size.ts";
 
 /** The validated input of a graph run, as stored in the log. */
 export interface CheckedInput {
   /** Version of the interpreter's format that the run was started with. */
   readonly format: 1;
   readonly state: unknown;
+  /** The changes that turn the output of the schema back into the state that was given. @defaultValue none */
+  readonly toGiven?: readonly Change[];
   readonly first: readonly NextItem[];
   readonly metadata: Readonly<Record<string, string>>;
   readonly keepsDeadLetters: boolean;
@@ -109,16 +112,20 @@ function inputSchema(
         return withValidated(
           { schema, field: "initialState" },
           input.initialState,
-          (initialState) => ({
-            value: checkedInput({ ...input, initialState }, plan),
-          }),
+          (initialState) => {
+            const checked = checkedInput({ ...input, initialState }, plan);
+            const toGiven = schema ? difference(initialState, input.initialState) : [];
+            const isKept = toGiven.length > 0 && sizeOf(toGiven) < Infinity;
+            return { value: isKept ? { ...checked, toGiven } : checked };
+          },
         );
       },
     },
   };
 }
 
-function isRenewed(value: unknown): value is CheckedInput {
+/** Returns true for the input of a run that continues a graph. */
+export function isRenewed(value: unknown): value is CheckedInput {
   return isPlain(value) && Object.hasOwn(value, "renewal");
 }
 
@@ -133,6 +140,9 @@ function checkedInput(input: AnyGraphInput, plan: GraphPlan): CheckedInput {
   const isText =
     isPlain(metadata) && Object.values(metadata).every((one) => typeof one === "string");
   if (!isText) refuse("metadata", "an object whose values are strings", metadata);
-  const choice = oneOf("onNodeFailure", onNodeFailure, [plan.onNodeFailure, "fail", "deadLetter"]);
+  const choice = oneOf("onNodeFailure", onNodeFailure ?? plan.onNodeFailure, [
+    "fail",
+    "deadLetter",
+  ]);
   return { format: 1, state, first, metadata, keepsDeadLetters: choice === "deadLetter" };
 }

@@ -186,7 +186,7 @@ export function difference(
 }
 
 /** Returns the state with a change applied. Objects along the path are copied; the rest is shared. */
-function changed(state: unknown, change: Change, depth = 0): unknown {
+export function changed(state: unknown, change: Change, depth = 0): unknown {
   const path = change[0];
   const key = path[depth];
   if (key === undefined) return change[1];

@@ -2,7 +2,7 @@
  * Goal: a call whose response is lost takes effect once, and returns the first result. Method: three nodes on virtual time, and a fetch
  * that drops the first response to every request. Before the repeat, the state is changed so that a second effect would show.
  */
-import { defineQueue, defineWorkflow, query, update } from "raftwork";
+import { defineGraph, defineQueue, defineWorkflow, query, update } from "raftwork";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RemoteService } from "../../src/client/remote-service.ts";
 import type { CausesAnswer } from "../../src/http/answers.ts";
@@ -42,6 +42,15 @@ const asking = defineWorkflow({ name: "asking", version: 1 }, async (ctx) => {
   });
   await ctx.waitForSignal("approval");
   await approvals.set({});
+});
+const stuck = defineGraph<object, { send: void; wait: void }>({
+  name: "stuck",
+  version: 1,
+  onNodeFailure: "deadLetter",
+  nodes: {
+    send: { retry: { maximumAttempts: 1 }, execute: () => Promise.reject(new Error("down")) },
+    wait: { flow: async (ctx) => void (await ctx.waitForSignal("end")) },
+  },
 });
 const queue = defineQueue({ name: "mail", concurrency: 1 });
 const queued = defineWorkflow({ name: "queued", version: 1, queue }, async () => {});
@@ -280,6 +289,20 @@ const CHANGES: readonly Case[] = [
     call: (id) => client.getRun(id).retry(),
     meanwhile: () => node.sleep("1s"),
     after: ["RunStart,StepAttemptFailed,Resume,StepAttemptFailed"],
+  },
+  {
+    name: "discard",
+    routes: ["POST /runs/{id}/discard"],
+    before: null,
+    call: async (workflowId) => {
+      const initialNodes = [{ nodeName: "send" }, { nodeName: "wait" }] as const;
+      await node.startWorkflow(stuck, { initialState: {}, initialNodes }, { workflowId });
+      await node.sleep("1s");
+      return http("POST", `/runs/${workflowId}/discard`);
+    },
+    meanwhile: () => node.sleep("1s"),
+    result: [204, ""],
+    after: ["RunStart,Signal"],
   },
   {
     name: "fork that is running at the repeat",
@@ -534,7 +557,7 @@ describe("with a lost response", () => {
     } as const;
     client = await ClientRuntime.open(
       mode,
-      { workflows: [open, short, broken, failing, asking, queued] },
+      { workflows: [open, short, broken, failing, asking, queued, stuck] },
       (fetch) => {
         direct = fetch;
         return lossy;

@@ -5,6 +5,7 @@ import { connect } from "raftwork/client";
 import type { BulkAnswer, CausesAnswer, HistoryAnswer, RunAnswer } from "raftwork/server";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { NODES, openWithLeader } from "../cluster/open.ts";
 import { deferred } from "../support/promises.ts";
 import { openServed, type Served } from "./support/served.ts";
@@ -253,4 +254,64 @@ test("a role that may not see values sees no state, config or error of a graph",
   expect(answers[0]?.body).toMatchObject({ graph: { deadLetters: [{ id: "ocr#0" }] } });
   for (const { status, text } of answers)
     expect([status, /secret|4242424242/.test(text)]).toEqual([200, false]);
+});
+
+test("an input that a schema transforms shows as it was given, and is transformed once", async () => {
+  const initialState = z.object({ amount: z.number().transform((euros) => euros * 100) });
+  const nodes = { pay: () => {} };
+  const till = defineGraph({ name: "till", version: 1, start: "pay", initialState, nodes });
+  await using served = await openServed([till]);
+  const given = { initialState: { amount: 5 } };
+  await served.runtime.runWorkflow(till, given, { workflowId: "a" });
+  const [first] = (await served.get<HistoryAnswer>("/runs/a/history")).body.events;
+  expect(first?.given).toEqual({ value: given });
+  expect(await served.runtime.runWorkflow(till, first?.value as never)).toEqual({ amount: 500 });
+  const wrong = served.runtime.runWorkflow(till, { ...given, onNodeFailure: "skip" as never });
+  await expect(wrong).rejects.toThrow('one of "fail", "deadLetter", ');
+});
+
+test("a rerun of a graph that has continued as new starts from the input of its first run", async () => {
+  const seen: number[] = [];
+  const count = defineGraph<{ at: number }, { add: void }>({
+    name: "count",
+    version: 1,
+    start: "add",
+    nodes: {
+      add: (ctx, { at }) => {
+        seen.push(at);
+        return { update: { at: at + 1 }, nextNodes: at < 119 ? [ctx.next("add")] : [] };
+      },
+    },
+  });
+  await using served = await openServed([count], { historyEventsMax: 100 });
+  await served.runtime.runWorkflow(count, { initialState: { at: 0 } }, { workflowId: "a" });
+  const first = seen.splice(0);
+  expect((await served.post("/runs/a/rerun", {})).status).toBe(201);
+  await served.runtime.getRun("a").waitForCompletion();
+  expect(seen).toEqual(first);
+  await served.runtime.getRun("a", { runNumber: 4 }).delete();
+  expect((await served.post("/runs/a/rerun", {})).status).toBe(409);
+});
+
+test("a run has not failed again because it has a dead letter of another cause", async () => {
+  const errors = new Map([
+    [1, "OCR is down"],
+    [2, "the page is torn"],
+  ]);
+  const scan = scanner(errors);
+  await using served = await openServed([scan]);
+  await served.runtime.startWorkflow(scan, input(1, 2), { workflowId: "a" });
+  await expect.poll(() => deadOf(served, "a")).toBe(2);
+  const retryCause = async (historyLength: number): Promise<() => Promise<number>> => {
+    const cause = (await served.get<CausesAnswer>("/causes")).body.causes[0]?.id;
+    const { id } = (await served.post<BulkAnswer>("/bulk", { filter: { cause }, do: "retry" }))
+      .body;
+    await expect.poll(async () => (await runOf(served, "a")).historyLength).toBe(historyLength);
+    return async () => (await served.get<BulkAnswer>(`/bulk/${id}`)).body.failedAgain;
+  };
+  await expect.poll(await retryCause(6)).toBe(1);
+  errors.delete(1);
+  const failedAgain = await retryCause(8);
+  await expect.poll(() => deadOf(served, "a")).toBe(1);
+  expect(await failedAgain()).toBe(0);
 });

@@ -25,6 +25,8 @@ const RETAINED_MAX = 20;
 
 /** A run that was forked or retried. It has failed again if it needs attention with more than `historyLength` events. */
 interface Repaired extends RunName {
+  /** Number of its dead letters that were not retried. @defaultValue 0 */
+  readonly others?: number;
   readonly historyLength: number;
 }
 
@@ -190,7 +192,9 @@ export class BulkOperation {
         : 0;
     this.#counts[count === 0 ? "skipped" : "done"] += 1;
     if (count === 0) return;
-    if (action === "retry") this.#open.add({ ...target, historyLength: historyLength + count });
+    const others = (run.deadLetters?.count ?? 0) - count;
+    if (action === "retry")
+      this.#open.add({ ...target, historyLength: historyLength + count, others });
     auditRun(workflowId, OUTCOMES[action]);
   }
 
@@ -205,7 +209,8 @@ export class BulkOperation {
       const run = reader.findRun(one.workflowId, one.runNumber);
       if (run?.status === "running") {
         const hasMoved = run.historyLength > one.historyLength;
-        if (hasMoved && reader.statusSummary(run)?.needsLook)
+        const { needsLook, deadLetters } = (hasMoved && reader.statusSummary(run)) || {};
+        if (needsLook === "deadLetter" ? (deadLetters?.count ?? 0) > (one.others ?? 0) : needsLook)
           failing.push({ ...one, startedAt: run.startedAt });
         return;
       }

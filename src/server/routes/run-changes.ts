@@ -13,6 +13,7 @@ import {
   WorkflowNotFoundError,
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
+import { isRenewed } from "../../graph/define-graph.ts";
 import type {
   ForkRunRequest,
   MessageAnswer,
@@ -24,7 +25,8 @@ import type {
 } from "../../http/answers.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
-import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
+import { decodePayload, decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import { messageAnswer, startedAnswer, value } from "../base/answer-schemas.ts";
 import { afterFailure, consistency, runSelection as query, wait } from "../base/query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
@@ -221,7 +223,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/discard",
     role: "operate",
     summary: "Discards a graph's dead letters, or the one with the id `node`; 409 if there is none",
-    idempotencyKey: "Id of the request: a repeat within 5 minutes sends no signal a second time",
+    idempotencyKey: ONCE,
     query,
     body: nodeBody,
     answers: { 204: null },
@@ -271,7 +273,8 @@ export const runCalls: readonly Route[] = [
     answers: { 201: startedAnswer },
     handle: async (call) => {
       const { version } = call.body;
-      return started(await runOf(call).fork({ from: 0, keepSignals: false, version }));
+      const input = await firstInput(call);
+      return started(await runOf(call).fork({ from: 0, keepSignals: false, version, input }));
     },
   }),
   route({
@@ -342,13 +345,39 @@ async function start(
   return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
 }
 
+/** Returns the input of a graph that has continued as new by itself; undefined for other runs. @throws {RequestRefusedError} */
+async function firstInput(call: RunCall<unknown>): Promise<unknown> {
+  const last = await findRun(call);
+  const { group } = call.node.core;
+  if (last === null) return undefined;
+  for (let back = 0; ; back += 1) {
+    const run = group.reader.findRun(last.workflowId, last.runNumber - back);
+    const start = run && group.reader.eventAt(run, 0)?.command;
+    if (start?.type !== "RunStart") {
+      if (back === 0) return undefined;
+      const expected = "the first run of a graph that has continued as new, for its input";
+      throw new RequestRefusedError({ status: 409, expected, found: "it removed" });
+    }
+    const input = decodeWithoutTypes(start.input, "input");
+    if (!isRenewed(input) || !("keepsDeadLetters" in input))
+      return back === 0 ? undefined : decodePayload(start.input, "input");
+  }
+}
+
 /** Retries or discards dead letters. @throws {RequestRefusedError} if there is none. */
 async function settle(call: RunCall<NodeBody>, action: "retry" | "discard"): Promise<void> {
   const { node, body, requestId } = call;
   const matches = ({ id }: { id: string }): boolean => id === (body.node ?? id);
   const request = { target: targetOf(call), action, matches };
   const bounds = { ...node.bounds(), requestId: requestId ?? undefined };
-  if ((await settleDeadLetters(node.core.group.calls, request, bounds)) > 0) return;
+  const { calls } = node.core.group;
+  if (requestId !== null) {
+    const { workflowId } = request.target;
+    const last = { type: "Signal", workflowId, requestId: letterRequestId(requestId) } as const;
+    const first = await calls.readMachine(bounds, (machine) => machine.requestResult(last));
+    if (first?.type === "call" && first.outcome === "done") return;
+  }
+  if ((await settleDeadLetters(calls, request, bounds)) > 0) return;
   const found =
     body.node === undefined
       ? "none"

@@ -44,13 +44,20 @@ export async function settleDeadLetters(
     if (!(error instanceof HandlerNotFoundError)) throw error;
   }
   const chosen = all.filter(matches);
-  await eachConcurrently(chosen.values(), CONCURRENCY, ({ id }) => {
+  const send = ({ id }: DeadLetter, label = id): Promise<unknown> => {
     const signal = { name: `${action}Node`, payload: encoded(id), signalId: null };
-    const requestId = bounds.requestId && signalRequestId(`${bounds.requestId.join()} ${id}`);
+    const requestId = bounds.requestId && letterRequestId(bounds.requestId, label);
     // These signals can make a long graph continue as new.
     return calls.signal({ ...target, follow: true }, signal, { ...bounds, requestId });
-  });
+  };
+  await eachConcurrently(chosen.slice(0, -1).values(), CONCURRENCY, (letter) => send(letter));
+  for (const last of chosen.slice(-1)) await send(last, "");
   return chosen.length;
+}
+
+/** Derives the request id of the signal for one dead letter. Without `id` it is that of the last, which shows that all were sent. */
+export function letterRequestId(requestId: Uint8Array, id = ""): Uint8Array {
+  return signalRequestId(`${requestId.join()} ${id}`);
 }
 
 /**

@@ -32,13 +32,13 @@ export interface Served extends AsyncDisposable {
 /** Opens a node in a directory of its own, and its server. `prepare` may fill the directory first. */
 export async function openServed(
   workflows: readonly AnyWorkflow[],
-  options: ServeOptions = {},
+  { historyEventsMax, ...options }: ServeOptions & { historyEventsMax?: number } = {},
   logger: Logger = silentLogger,
   prepare?: (dataDir: string) => Promise<void>,
 ): Promise<Served> {
   const dataDir = mkdtempSync(join(tmpdir(), "raftwork-server-"));
   await prepare?.(dataDir);
-  const runtime = await WorkflowRuntime.open({ dataDir, workflows, logger });
+  const runtime = await WorkflowRuntime.open({ dataDir, workflows, logger, historyEventsMax });
   const server = await serve(runtime, { port: 0, ...options });
   return {
     runtime,
