@@ -150,6 +150,8 @@ export interface GraphWait {
 
 /** A dead letter of a graph, in brief. */
 export interface DeadLetter {
+  /** True for a `flow` node, which a retry starts over. */
+  readonly isFlow?: boolean | undefined;
   /** Node name and a counter, such as `ocr#3`. */
   readonly id: string;
   readonly nodeName: string;

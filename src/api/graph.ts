@@ -335,6 +335,8 @@ export interface GraphSnapshot<State> {
   readonly state: State;
   /** Paths of the keys that the execution changed, such as `["texts", "3"]`; at most 100. */
   readonly changed: ReadonlyArray<readonly string[]>;
+  /** Keys that are left out of a state that does not fit into a value. */
+  readonly omittedKeys?: readonly string[] | undefined;
 }
 
 /** A named graph node, to be registered individually. */
@@ -416,9 +418,9 @@ export interface GraphRun<State>
   resume(options?: CallOptions): Promise<void>;
   /** Cancels the run, even if it is paused. Running nodes are aborted, and no others start. */
   stop(): Promise<void>;
-  /** Retries a dead letter, or starts a delayed node immediately. */
+  /** Retries a dead letter, or starts a delayed node immediately. @throws {InvalidArgumentError} for an id that the run never had. */
   retryNode(id: string): Promise<void>;
-  /** Removes a dead letter or a waiting node from the run. */
+  /** Removes a dead letter or a waiting node from the run. @throws {InvalidArgumentError} for a running node, or an id that the run never had. */
   discardNode(id: string): Promise<void>;
   /** Returns the past and future events of the run, until it has ended. */
   subscribe(): AsyncIterable<HistoryEvent>;

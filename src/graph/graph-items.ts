@@ -1,4 +1,5 @@
 /** The items of a graph run, and the order in which they start: joins, priorities, concurrency limits and `canStart`. */
+import type { NodeKeys } from "../workflow/execution/retried-keys.ts";
 import type { NextItem } from "./outcome.ts";
 
 /** One instance of a node in a run: pending, running, or permanently failed. */
@@ -20,6 +21,8 @@ export interface Item {
   error: string | null;
   /** True while it waits again, because `canStart` no longer held when its step started. */
   wasPutBack?: boolean;
+  /** The idempotency keys that a retry uses again. Set when a graph that keeps dead letters starts it. */
+  keys?: NodeKeys;
 }
 
 /**

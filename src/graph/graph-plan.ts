@@ -177,6 +177,19 @@ export function checkGraphNode(input: unknown, field: string): AnyGraphNode {
   } as AnyGraphNode;
 }
 
+/** Evaluates `canStart` outside of the replayed code. An error is thrown again where the history records it. */
+export function verdictOf(
+  { canStart }: Pick<AnyGraphNode, "canStart">,
+  state: unknown,
+  config: unknown,
+): "starts" | "waits" | "threw" {
+  try {
+    return canStart?.(state, config) === false ? "waits" : "starts";
+  } catch {
+    return "threw";
+  }
+}
+
 const BODIES = ["execute", "run", "flow"] as const;
 type Body = (typeof BODIES)[number];
 

@@ -55,10 +55,13 @@ interface Reported {
   readonly executed: readonly GraphExecution[];
   readonly started: readonly NextItem[];
   readonly joins: Joins;
+  /** Number of items created so far, by node name. */
+  readonly counts: ReadonlyMap<string, number>;
   readonly changes: GraphChanges;
   readonly support: GraphSupport;
   /** Returns true if `canStart` refuses a ready item. */
   readonly isRefused: (item: Item) => boolean;
+  readonly isFlow: (item: Item) => boolean;
   /** Maximum size of a response. */
   readonly payloadBytesMax: number;
   /** Keys of the state that an earlier run has left out. */
@@ -69,7 +72,7 @@ interface Reported {
 export function answerFor(ctx: GraphRunContext, run: Reported): void {
   // The caller says whether the run has ended: a function never sees its termination or timeout.
   ctx.onQuery<string, boolean | undefined>(GRAPH_QUERIES.status, (hasEnded) =>
-    fitted(reportOf(run, hasEnded === true), run),
+    fitted(shortened(reportOf(run, hasEnded === true), run), run),
   );
   // For the dashboard. An item's undefined config would make the whole state take the slow encoding.
   ctx.onQuery<string, boolean>(GRAPH_QUERIES.overview, (hasEnded) => {
@@ -85,9 +88,17 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
   ctx.onQuery<string, number | undefined>(GRAPH_QUERIES.deadLetters, (from = 0) =>
     deadItems(run.items)
       .slice(from, from + LISTED_MAX)
-      .map(deadLetterOf),
+      .map((item) => ({ ...deadLetterOf(item), ...(run.isFlow(item) && { isFlow: true }) })),
   );
-  ctx.onQuery(GRAPH_QUERIES.state, (at: unknown) => run.changes.find(at, run.state.value));
+  ctx.onQuery(GRAPH_QUERIES.state, (at: unknown) => {
+    const found = run.changes.find(at, run.state.value);
+    return typeof found === "number" ? found : fitted(found, run);
+  });
+  ctx.onQuery(GRAPH_QUERIES.item, (id: unknown) => {
+    const [, name = "", count] = /^(.*)#(0|[1-9]\d*)$/s.exec(String(id)) ?? [];
+    const hasExisted = Number(count) < (run.counts.get(name) ?? 0);
+    return run.items.get(String(id))?.state ?? (hasExisted ? "ended" : "unknown");
+  });
   // The n-th entry with a name belongs to the n-th step or scope of that name in the history.
   ctx.onQuery<string, number>(GRAPH_QUERIES.configs, (from) =>
     run.started
@@ -96,8 +107,25 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
   );
 }
 
+/** Leaves out large configs and cuts long errors if the lists would take more than half of a response. */
+function shortened(report: GraphReport, { payloadBytesMax }: Reported): GraphReport {
+  if (sizeOf({ ...report, state: null }) <= payloadBytesMax / 2) return report;
+  const lists = ["executing", "waiting", "failed", "abandoned", "deadLetters"] as const;
+  // An item gets two such shares, and the lists get half of the response.
+  const share = payloadBytesMax / 4 / lists.reduce((sum, name) => sum + report[name].length, 1);
+  const short = (item: GraphItem): GraphItem => ({
+    ...item,
+    config: sizeOf(item.config) > share ? undefined : item.config,
+    error: item.error?.slice(0, share / 3) ?? null,
+  });
+  return { ...report, ...Object.fromEntries(lists.map((name) => [name, report[name].map(short)])) };
+}
+
 /** Leaves out the largest keys of the state if the report would not fit into a response. */
-function fitted(report: GraphReport, { payloadBytesMax, omittedKeys }: Reported): GraphReport {
+function fitted<T extends { state: unknown }>(
+  report: T,
+  { payloadBytesMax, omittedKeys }: Reported,
+): T {
   const whole = omittedKeys.length === 0 ? report : { ...report, omittedKeys };
   if (sizeOf(whole) <= payloadBytesMax) return whole;
   // Half, because the encoding of a value depends on what surrounds it.

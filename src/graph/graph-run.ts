@@ -26,10 +26,26 @@ export function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
     pause: (options) => run.pause(options),
     resume: (options) => run.resume(options),
     stop: () => run.cancel(),
-    retryNode: (id) => run.signal("retryNode", id),
-    discardNode: (id) => run.signal("discardNode", id),
+    retryNode: (id) => steer(run, "retryNode", id),
+    discardNode: (id) => steer(run, "discardNode", id),
     subscribe: () => eventsOf(run),
   };
+}
+
+/** Sends a signal for one node. It refuses only what a repeat of a successful call cannot meet. */
+async function steer(
+  run: WorkflowRun,
+  name: "retryNode" | "discardNode",
+  id: string,
+): Promise<void> {
+  // A run that cannot answer, such as one that is still queued, accepts signals all the same.
+  const state = await run.query(GRAPH_QUERIES.item, id).catch(() => null);
+  const isRefused = state === "unknown" || (state === "running" && name === "discardNode");
+  if (isRefused && (await run.describe()).status === "running") {
+    const expected = state === "unknown" ? "of this run, such as ocr#3" : "that is not running";
+    refuse(`${name}: id`, `the id of a node ${expected}`, id);
+  }
+  await run.signal(name, id);
 }
 
 /** Follows the history of a run, and of the runs that it continues as. */

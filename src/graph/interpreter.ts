@@ -16,9 +16,10 @@ import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import type { Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
+import { type Done, undoByRules1 } from "./done.ts";
 import { GraphChanges } from "./graph-changes.ts";
 import { type Item, Joins, ReadyItems } from "./graph-items.ts";
-import type { AnyGraphNode, GraphPlan } from "./graph-plan.ts";
+import { type AnyGraphNode, type GraphPlan, verdictOf } from "./graph-plan.ts";
 import { answerFor, countEdge, deadItems, deadLetterOf, type Edges } from "./graph-report.ts";
 import { copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
@@ -29,6 +30,7 @@ import {
   nextItems,
   type Outcome,
   parseOutcome,
+  undoableOutcome,
 } from "./outcome.ts";
 import {
   CARRIED_ERRORS_MAX,
@@ -138,10 +140,12 @@ export class Interpreter {
       executed: this.#executed,
       started: this.#started,
       joins: this.#joins,
+      counts: this.#counts,
       changes: this.#changes,
       support: this.#support,
       isRefused: ({ next: { nodeName, config } }) =>
         verdictOf(this.#plan.nodeOf(nodeName) ?? {}, this.#state.value, config) === "waits",
+      isFlow: ({ next }) => this.#plan.nodeOf(next.nodeName)?.flow !== undefined,
       payloadBytesMax: this.#support.payloadBytesMax,
       omittedKeys: this.#start.renewal?.omittedKeys ?? [],
     });
@@ -243,9 +247,9 @@ export class Interpreter {
   /** Restores the items and compensations of the previous run. */
   #restore({ items, done, undoing }: Renewal): void {
     if (undoing !== undefined) this.#failure = { error: errorOf(undoing.cause) };
-    for (const { nodeName, config, data } of done) {
-      const node = this.#plan.nodeOf(nodeName);
-      if (node !== undefined) this.#done.push({ node, nodeName, config, data });
+    for (const one of done) {
+      const node = this.#plan.nodeOf(one.nodeName);
+      if (node !== undefined) this.#done.push({ ...one, node });
     }
     for (const carried of items) {
       const item = { ...carried };
@@ -270,7 +274,12 @@ export class Interpreter {
       keys: isReduced ? new Set() : this.#keys,
       counts: this.#counts,
       joined: this.#joins.ended,
-      done: done.map(({ nodeName, config, data }) => ({ nodeName, config, data })),
+      done: done.map(({ id = "", nodeName, config, data }) => ({
+        nodeName,
+        config,
+        data,
+        ...(this.#items.get(id)?.keys && { id }),
+      })),
       edges: this.#edges,
       conflicts: this.#state.conflicts,
       started: this.#startedCount,
@@ -461,8 +470,13 @@ export class Interpreter {
     const toUndo = node?.compensate === undefined ? 0 : 1;
     this.#running += 1;
     this.#runningToUndo += toUndo;
+    const isRetry = item.keys !== undefined;
+    const release = this.#useKeys(item, node);
     try {
       const outcome = await this.#execute(item, node);
+      // Its earlier execution had the same key, and so the same effect.
+      const earlier = isRetry ? this.#done.findIndex(({ id }) => id === item.id) : -1;
+      if (earlier >= 0 && outcome.waits !== true) this.#done.splice(earlier, 1);
       if (outcome.waits === true) {
         item.wasPutBack = true;
         this.#makeReady(item);
@@ -470,11 +484,19 @@ export class Interpreter {
     } catch (error) {
       this.#failed(item, node, error);
     } finally {
+      release?.();
       this.#running -= 1;
       this.#runningToUndo -= toUndo;
       this.#ready.ended(item);
     }
     this.#advance();
+  }
+
+  /** Has the steps of a node that may become a dead letter keep their idempotency keys. Returns the function that ends this. */
+  #useKeys(item: Item, node: AnyGraphNode | undefined): (() => void) | null {
+    if (!this.#start.keepsDeadLetters || !this.#support.rules.keepsRetriedKeys) return null;
+    item.keys = new Map(item.keys);
+    return this.#support.useKeys(node?.flow ? "scope" : "step", item.next.nodeName, item.keys);
   }
 
   /** Applies the outcome of a node. @throws {Error} what `GraphState.apply` throws; the node is still compensated. */
@@ -488,7 +510,8 @@ export class Interpreter {
     const { nodeName, config } = item.next;
     const { data } = outcome;
     if (node?.compensate !== undefined)
-      this.#done.push({ node, nodeName, config, data, key: this.#stepKeys.get(item) });
+      this.#done.push({ id, node, nodeName, config, data, key: this.#stepKeys.get(item) });
+    if (outcome.refused !== undefined) throw errorOf(outcome.refused);
     const { version, value: before } = this.#state;
     this.#state.apply(nodeName, outcome);
     this.#changes.add({ id, index: this.#support.eventIndex, before, after: this.#state.value });
@@ -580,7 +603,9 @@ export class Interpreter {
     if ((outcome as Returned)?.globalState?.next === calls["next"]) {
       this.#warnOnce(step, { nodeName }, CONTEXT_AS_STATE);
     }
-    return parseOutcome(outcome, before);
+    if (node?.compensate === undefined || !this.#support.rules.undoesRefusedResults)
+      return parseOutcome(outcome, before);
+    return undoableOutcome(outcome, before, step, this.#support.payloadBytesMax);
   }
 
   /**
@@ -702,7 +727,12 @@ export class Interpreter {
     if (item?.state === "dead" || item?.state === "delayed") {
       item.error = null;
       this.#noteDeadLetters();
-      this.#makeReady(item);
+      if (this.#support.isInPause && this.#support.rules.defersHeldRetries) {
+        // The event of the timer follows the held ones.
+        item.state = "delayed";
+        item.until = this.#ctx.now() + 1;
+        void this.#delay(item, item.until);
+      } else this.#makeReady(item);
       this.#advance();
     } else {
       this.#ctx.logger.warn({ id }, "no graph node to retry");
@@ -733,19 +763,6 @@ const TOO_LARGE =
 const CONTEXT_AS_STATE =
   "a graph node uses its context as the state; write run(state, config) or execute(ctx, state, config)";
 
-/** Evaluates `canStart` outside of the replayed code. An error is thrown again where the history records it. */
-function verdictOf(
-  { canStart }: Pick<AnyGraphNode, "canStart">,
-  state: unknown,
-  config: unknown,
-): "starts" | "waits" | "threw" {
-  try {
-    return canStart?.(state, config) === false ? "waits" : "starts";
-  } catch {
-    return "threw";
-  }
-}
-
 /** What a node may have returned, before it is validated. */
 type Returned = { readonly globalState?: { readonly next?: unknown } | null } | null | undefined;
 
@@ -756,34 +773,4 @@ function copyForListener(data: unknown): unknown {
   } catch {
     return undefined;
   }
-}
-
-/** An execution that can be undone. */
-interface Done {
-  readonly node: AnyGraphNode;
-  readonly nodeName: string;
-  readonly config: unknown;
-  readonly data: unknown;
-  /** Key of its step; undefined if an earlier run made it. */
-  readonly key?: string | undefined;
-}
-
-/** Undoes the executions of a run of replay rules 0 or 1, newest first. A compensation that fails is only logged. */
-async function undoByRules1(ctx: GraphRunContext, done: readonly Done[]): Promise<void> {
-  if (done.length === 0) return;
-  await ctx.scope(
-    "undo",
-    async (scoped) => {
-      for (const { node, nodeName, config, data } of done.toReversed()) {
-        try {
-          await scoped.step(nodeName, async (step) => {
-            await node.compensate?.(step, { config, data });
-          });
-        } catch (error) {
-          ctx.logger.error({ err: error, nodeName }, "compensation of a graph node failed");
-        }
-      }
-    },
-    { shield: true },
-  );
 }

@@ -1,10 +1,16 @@
 /** The outcome of one execution of a graph node, committed as one checkpoint. */
+
+import type { StepContext } from "../api/context.ts";
 import { optionsObject } from "../api/options.ts";
-import { UnknownGraphNodeError } from "../errors/index.ts";
+import { StepFailedError, UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
+import type { Failure } from "../model/commands/command.ts";
+import { failureOf } from "../model/failure.ts";
+import { encodeChecked } from "../model/values/payload-codec.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { type Change, difference, isPlain } from "./graph-state.ts";
 import { refuse } from "./refuse.ts";
+import { sizeOf } from "./state-size.ts";
 
 /** A validated next node as stored in the log, with its delay in ms. Fields with default values are omitted. */
 export interface NextItem {
@@ -28,6 +34,8 @@ export interface Outcome {
   readonly data?: unknown;
   /** True if the node did not run, because `canStart` no longer held when its step started. */
   readonly waits?: true;
+  /** Set if the result of a node with a compensation is invalid or cannot be stored. The node fails with this. */
+  readonly refused?: Failure;
 }
 
 /** Rules for the next nodes of one node. */
@@ -81,6 +89,25 @@ export function parseOutcome(returned: unknown, before: Before): Outcome {
   if (next.length > 0) outcome.next = next;
   if (data !== undefined) outcome.data = data;
   return outcome;
+}
+
+/** Like `parseOutcome`, but a result that is refused becomes an outcome too, so that the node can be undone. */
+export function undoableOutcome(
+  returned: unknown,
+  before: Before,
+  { name: stepName, attempt: attempts }: StepContext,
+  limitBytes: number,
+): Outcome {
+  try {
+    const outcome = parseOutcome(returned, before);
+    encodeChecked(outcome, { field: `result of step ${JSON.stringify(stepName)}`, limitBytes });
+    return outcome;
+  } catch (cause) {
+    const refused = failureOf(new StepFailedError({ stepName, attempts, cause }));
+    const bare = { seen: before.version, refused };
+    const whole = { ...bare, data: (returned as ReturnedNode | undefined)?.data };
+    return sizeOf(whole) <= limitBytes ? whole : bare;
+  }
 }
 
 /**

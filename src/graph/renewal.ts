@@ -15,6 +15,8 @@ export const UNDO_RATIO = 0.85;
 
 /** An execution that may have to be undone. */
 interface CarriedDone {
+  /** Set if it is a dead letter. */
+  readonly id?: string;
   readonly nodeName: string;
   readonly config: unknown;
   readonly data: unknown;

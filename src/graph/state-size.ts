@@ -2,7 +2,6 @@
 import { PayloadTooLargeError } from "../errors/index.ts";
 import { encodePayload } from "../model/values/payload-codec.ts";
 import { isPlain } from "./graph-state.ts";
-import type { Outcome } from "./outcome.ts";
 
 const NAMED_KEYS = 3;
 const OMITTED_KEYS_MAX = 20;
@@ -64,7 +63,7 @@ export class SizeWatch {
   }
 
   /** Returns the error of `assertFits` for the state after an outcome, once; otherwise null. */
-  check(state: unknown, { changes, written }: Outcome): unknown {
+  check(state: unknown, { changes, written }: { changes?: unknown; written?: unknown }): unknown {
     if (this.#bytesLeft === Infinity) return null;
     // A reducer may add more than it was given.
     this.#bytesLeft -= 2 * sizeOf([changes ?? 0, written ?? 0]);

@@ -140,3 +140,29 @@ test("the status of a running graph of registered nodes leaves out a state that 
     1,
   ]);
 });
+
+test("the status and the state can be read however large the state and the dead letters are", async () => {
+  const heavy = defineGraph<object, { grow: number; send: string }>({
+    name: "heavy",
+    version: 1,
+    onNodeFailure: "deadLetter",
+    nodes: {
+      grow: (ctx, _state, at) => ({
+        update: { [`part${at}`]: "x".repeat(400_000) },
+        nextNodes: [
+          ctx.next("send", at === 0 ? "small" : "y".repeat(550_000)),
+          ...(at < 2 ? [ctx.next("grow", at + 1)] : []),
+        ],
+      }),
+      send: { retry: { maximumAttempts: 1 }, execute: () => Promise.reject(new Error("down")) },
+    },
+  });
+  await using runtime = await TestRuntime.open({ workflows: [heavy] });
+  const input = { initialState: {}, initialNodes: [{ nodeName: "grow", config: 0 }] } as const;
+  const run = runtime.graph.getRun((await runtime.startWorkflow(heavy, input)).workflowId);
+  await runtime.sleep("1m");
+  const { deadLetters } = await run.getStatus();
+  expect(deadLetters.map(({ config }) => config)).toEqual(["small", undefined, undefined]);
+  const { changed, omittedKeys } = await run.getState({ after: "grow#2" });
+  expect([changed, omittedKeys?.length]).toEqual([[["part2"]], 2]);
+});

@@ -11,6 +11,8 @@ import { refresh } from "../runs/open-run.ts";
 
 /** Number of dead letters shown before the user requests more. */
 const SHOWN = 3;
+const STARTS_OVER =
+  "(A retry starts this flow over: it repeats its steps and children, and waits for its signals again.)";
 
 /** Renders nothing unless the run is a graph with a waiting node or a dead letter. */
 export function GraphWaits({ run }: { readonly run: RunAnswer }) {
@@ -37,6 +39,7 @@ export function GraphWaits({ run }: { readonly run: RunAnswer }) {
           <li key={letter.id} class="dead-letter">
             <p>
               <b>{letter.id}</b> <code>{letter.config}</code> <span>{letter.lastError}</span>
+              {letter.isFlow === true && ` ${STARTS_OVER}`}
             </p>
             {mayOperate.value && (
               <div class="actions">

@@ -203,7 +203,12 @@ function BulkDialog({
         <b>{causePlace(cause)}</b>
         {cause.error}
       </p>
-      <p>{BULK_TEXTS[action]}</p>
+      <p>
+        {BULK_TEXTS[action]}
+        {action === "retry" &&
+          cause.reason === "deadLetter" &&
+          " A flow node starts over: it repeats its steps and children, and waits for its signals again."}
+      </p>
       {preview.view}
       {action === "dismiss" && <Reason />}
       {action === "delete" && <ConfirmCount count={cause.count} />}

@@ -39,6 +39,7 @@ export const GRAPH_QUERIES = {
   waits: "raftwork:waits",
   deadLetters: "raftwork:deadLetters",
   state: "raftwork:state",
+  item: "raftwork:item",
 } as const;
 
 /** Name of the built-in workflow that orders commands, and also its workflow id, because only one run exists at a time. */

@@ -82,6 +82,12 @@ const RULE_VERSIONS = {
   notesDeadLetters: 3,
   /** No leader records a suspension while a throw waits, as for a cancelled child. So a replay that throws at a suspension has diverged. */
   suspendsWithoutThrows: 3,
+  /** A retried dead letter keeps the idempotency keys of effects that may stand, and is undone once. */
+  keepsRetriedKeys: 3,
+  /** A graph node that is retried during a pause starts after the held messages, which may discard it. */
+  defersHeldRetries: 3,
+  /** A graph node whose result is invalid or cannot be stored is still compensated, because it has had its effect. */
+  undoesRefusedResults: 3,
 } as const;
 
 /** The rules of one version, by name. */

@@ -196,9 +196,10 @@ const graphWait = v.object({
   count: v.number(),
   until: nullableNumber,
 });
-const deadLetter = v.object(
-  v.entriesFromList(["id", "nodeName", "config", "lastError"], v.string()),
-);
+const deadLetter = v.object({
+  ...v.entriesFromList(["id", "nodeName", "config", "lastError"], v.string()),
+  isFlow: v.optional(v.boolean()),
+});
 
 /** `GET /runs/{id}`. */
 export const runAnswer: v.GenericSchema<RunAnswer> = v.object({

@@ -15,6 +15,7 @@ import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
+import type { StepWork } from "../execution/operation.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
 /** The task or worker that runs an attempt. */
@@ -49,7 +50,7 @@ export interface StepRunOptions {
   readonly key: string;
   readonly stepName: string;
   readonly slot: { readonly metadata: RunMetadata | undefined };
-  readonly work: { readonly keyRunId?: Uint8Array | undefined };
+  readonly work: Pick<StepWork, "keyRunId" | "keyOf">;
   readonly attempt: number;
   readonly term: number;
   readonly node: StepNode;
@@ -59,7 +60,7 @@ export interface StepRunOptions {
 
 /**
  * Returns the idempotency key of an operation: `rw-` and 43 characters, base64url of SHA-256 over run id and operation key. It is the same
- * for all attempts and leaders. Only a fork that continues the step uses it again.
+ * for all attempts and leaders. Only a fork or a retried graph node that continues the step uses it again.
  */
 export function idempotencyKeyOf(runId: Uint8Array, key: string): string {
   const bytes = Buffer.concat([runId, Buffer.from(key, "utf8")]);
@@ -118,7 +119,10 @@ export class StepRun implements StepContext {
 
   get idempotencyKey(): string {
     const { run, key, work } = this.#options;
-    this.#parts.idempotencyKey ??= idempotencyKeyOf(work.keyRunId ?? run.runId, key);
+    this.#parts.idempotencyKey ??= idempotencyKeyOf(
+      work.keyOf?.runId ?? work.keyRunId ?? run.runId,
+      work.keyOf?.key ?? key,
+    );
     return this.#parts.idempotencyKey;
   }
 

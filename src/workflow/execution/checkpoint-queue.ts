@@ -167,7 +167,7 @@ export class Delivery {
         return;
       case "Pause":
         this.#executor.consume(event);
-        this.#executor.isPaused = true;
+        this.#executor.isPaused = this.#executor.isInPause = true;
         return;
       case "Resume":
         this.#executor.consume(event);

@@ -47,6 +47,7 @@ import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { OperationTable } from "./operation-table.ts";
 import { Patches } from "./patches.ts";
 import { hasListener, isUnused, suppressUnhandled, trackListeners } from "./promise-listeners.ts";
+import type { RetriedKeys } from "./retried-keys.ts";
 import { Continuation, type FunctionEnding } from "./run-ending.ts";
 import { RunInspector } from "./run-inspector.ts";
 import type { RunProgress } from "./run-progress.ts";
@@ -100,6 +101,10 @@ export class RunExecutor implements TurnTaker {
   openSagas = 0;
   /** Null unless the run is a fork with an inheritance. */
   fork: ForkMemory | null = null;
+  /** Set on first use, in a graph that keeps dead letters. */
+  declare retriedKeys?: RetriedKeys;
+  /** Like `isPaused`, but it depends on the consumed events alone, so a replay may use it. Set on first use. */
+  declare isInPause?: boolean;
   /** Null until the function, a handler or a saga throws. */
   throws: OpenThrows | null = null;
   /** Waits that may never have been awaited; null if there are none. */
@@ -434,6 +439,7 @@ export class RunExecutor implements TurnTaker {
     // A Cancel resumes its run, and must reach the held steps before they start.
     this.isPaused = this.hasCancelAhead;
     this.hasResumed = true;
+    this.isInPause = false;
     for (const operation of this.operations.pending()) operation.resetAttempts(this.#now);
   }
 
@@ -528,8 +534,9 @@ export class RunExecutor implements TurnTaker {
   create(options: OperationOptions): Operation {
     const { interceptStep, wrapStep } = this.settings;
     const chosen = (interceptStep ?? wrapStep) === undefined ? options : intercepted(options, this);
+    const forked = this.fork?.creating(chosen) ?? chosen;
     const operation = new Operation(
-      this.fork?.creating(chosen) ?? chosen,
+      this.retriedKeys?.creating(forked, this) ?? forked,
       this.consumedThrough,
       this.follows,
       this.call.rules.recordsCalls,

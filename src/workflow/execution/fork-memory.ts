@@ -80,6 +80,11 @@ export class ForkMemory {
     return this.#held.has(key);
   }
 
+  /** True if this fork or one before it has given a step a new idempotency key. */
+  renews(key: string): boolean {
+    return this.#keyOwnerOf(key) !== this.#keyOwnerOf("");
+  }
+
   /** Returns the answer of an update that the fork drops; undefined for any other. */
   keptAnswer(key: string): Outcome | undefined {
     const command = this.#held.get(key)?.[0]?.command;

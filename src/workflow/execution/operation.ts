@@ -50,6 +50,8 @@ export interface StepWork {
   readonly settings: StepSettings;
   /** In a fork: the id of the run whose idempotency key the step has. @defaultValue its own run */
   readonly keyRunId?: Uint8Array | undefined;
+  /** In a graph with dead letters: the step whose idempotency key it has. It overrides `keyRunId`. */
+  readonly keyOf?: { readonly runId: Uint8Array; readonly key: string } | undefined;
   /** In a fork: an earlier run may have started an attempt, whose outcome is unknown. @defaultValue false */
   readonly mayHaveRun?: boolean | undefined;
   /** Set for the steps of a saga. `undoable`: it has a compensation, which needs its result. */
@@ -173,7 +175,7 @@ export interface OperationHooks {
   /** Maps the answer to a call, or the end of a child, to the caller's result. Throws the caller's error. */
   readonly answered?: (event: Sent | ChildEnded) => unknown;
   /** A failure was committed. */
-  readonly failed?: () => void;
+  readonly failed?: (failure: Failure) => void;
   /** The operation is cancelled. */
   readonly cancelled?: () => void;
 }
@@ -337,7 +339,7 @@ export class Operation {
   /** @throws {MalformedBytesError} when the committed bytes cannot be decoded; the operation stays pending. */
   settle(outcome: Outcome): void {
     if (outcome.type === "failure") {
-      this.#hooks?.failed?.();
+      this.#hooks?.failed?.(outcome.failure);
       const cancelledBy = this.stoppedBy === null ? null : this.scope.cancelledBy;
       this.reject(cancelledBy ?? cameFrom(errorOf(outcome.failure), this.key));
       return;

@@ -19,7 +19,8 @@ import { SagaCleanUp } from "../clean-up.ts";
 import type { DeadLettersNote, RunExecutor } from "../executor.ts";
 import { OpenThrows } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
-import { countedAs, type Scope } from "../scope.ts";
+import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
+import { countedAs, type Scope, scopeSegment } from "../scope.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
 import { runScope } from "./scope-and-map.ts";
 import { ScopeOperations } from "./scope-operations.ts";
@@ -121,6 +122,20 @@ export class GraphSupport {
     const work =
       isUndoable && this.#cleanUp !== null ? { ...plain, inSaga: "undoable" as const } : plain;
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
+  }
+
+  /** Has the next step or scope of a node use and update `keys`, until the returned function is called. */
+  useKeys(kind: "step" | "scope", name: string, keys: NodeKeys): () => void {
+    const { running } = (this.#executor.retriedKeys ??= new RetriedKeys());
+    const segment = scopeSegment(name, this.#calls.scope.count(countedAs(kind, name), 0));
+    const head = kind === "step" ? `step:${segment}` : segment;
+    running.set(head, keys);
+    return () => running.delete(head);
+  }
+
+  /** True while the function consumes the events that a pause has held. */
+  get isInPause(): boolean {
+    return this.#executor.isInPause === true;
   }
 
   /** Has the leader call `check` and record its verdict, once in a run. Rejects with what it throws. Is not cancelled with the run. */
@@ -274,7 +289,7 @@ export class GraphSupport {
     const { operations, steps } = this.#executor;
     const operation = operations.get(operations.lastKey ?? "");
     if (operation?.work.type !== "step") return;
-    const { fn } = operation.work;
+    const { fn, keyRunId, keyOf } = operation.work;
     operation.work = { ...operation.work, ...role };
     this.#held.add(operation);
     operation.waitsForGraph = () => {
@@ -282,7 +297,7 @@ export class GraphSupport {
       if (operation.stoppedBy !== null) return false;
       const options = optionsOf();
       if (options === null) return true;
-      operation.work = { ...steps.work("ctx.step", fn, options), ...role };
+      operation.work = { ...steps.work("ctx.step", fn, options), keyRunId, keyOf, ...role };
       operation.waitsForGraph = null;
       return false;
     };

@@ -1,0 +1,158 @@
+// Goal: retrying or discarding a dead letter never pays twice, and never pays after a discard. Method: a provider that charges once per key.
+import { defineGraph, type StepContext, type WorkflowContext } from "raftwork";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
+
+const retry = { maximumAttempts: 1 };
+const never = (): Promise<never> => new Promise(() => {});
+const down = (): Promise<never> => Promise.reject(new Error("down"));
+
+describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
+  async function started(nodes: object, options: object = {}) {
+    const graph = defineGraph<object, Record<string, unknown>>({
+      name: "shop",
+      version: 1,
+      start: "pay",
+      onNodeFailure: "deadLetter",
+      nodes: nodes as never,
+      ...options,
+    });
+    const limits = { historyEventsMax: 100, payloadBytesMax: 20_000, stepGrace: "10ms" } as const;
+    const runtime = await TestRuntime.open({ workflows: [graph], replay, ...limits });
+    const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
+    await runtime.sleep("1m");
+    const handle = runtime.graph.getRun("w");
+    const again = async (id = "pay#0"): Promise<void> => {
+      await handle.retryNode(id);
+      await runtime.sleep("1m");
+    };
+    return { runtime, run, handle, again, [Symbol.asyncDispose]: () => runtime.close() };
+  }
+
+  /** A node whose executions end as listed, and then succeed. */
+  function payment(...ends: Array<() => unknown>) {
+    const keys: string[] = [];
+    const execute = ({ idempotencyKey }: StepContext): unknown =>
+      ends[keys.push(idempotencyKey) - 1]?.();
+    return { keys, pay: { timeout: "5s", retry, execute } };
+  }
+
+  test.each([
+    { name: "timed out", ends: [never], charges: 1 },
+    { name: "timed out, and then failed", ends: [never, down], charges: 1 },
+    { name: "returned no value", ends: [() => ({ update: { f() {} } })], charges: 1 },
+    { name: "failed", ends: [down], charges: 2 },
+    { name: "failed, and then timed out", ends: [down, never], charges: 2 },
+  ])("a node that $name uses $charges keys", async ({ ends, charges }) => {
+    const { keys, pay } = payment(...ends);
+    await using shop = await started({ pay });
+    for (const _ of ends) await shop.again();
+    await shop.run.waitForCompletion();
+    expect([keys.length, new Set(keys).size]).toEqual([ends.length + 1, charges]);
+  });
+
+  test("dead letters keep their own keys when the graph continues as new", async () => {
+    const { keys, pay } = payment(never, never);
+    const first = [{ nodeName: "pay" }, { nodeName: "pay" }, { nodeName: "loop", config: 0 }];
+    const loop = (_ctx: object, _state: object, at: number) => ({
+      nextNodes: at < 120 ? [{ nodeName: "loop", config: at + 1 }] : [],
+    });
+    const nodes = { pay, loop, split: () => ({ nextNodes: first }) };
+    await using shop = await started(nodes, { start: "split" });
+    expect((await shop.run.describe()).runNumber).toBeGreaterThan(1);
+    await shop.again("pay#0");
+    await shop.again("pay#1");
+    expect(new Set(keys).size).toBe(2);
+    expect(keys.slice(2).toSorted()).toEqual(keys.slice(0, 2).toSorted());
+  });
+
+  test("a fork repeats a retry that was undone with a new key", async () => {
+    const { keys, pay } = payment(never, () => ({ nextNodes: [{ nodeName: "ship" }] }));
+    const onFailure = (error: Error): never => {
+      throw error;
+    };
+    const ship = { retry, execute: down, onFailure };
+    await using shop = await started({ pay: { ...pay, compensate() {} }, ship });
+    await shop.again();
+    await (await shop.run.fork()).waitForCompletion();
+    expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 0, 2]);
+  });
+
+  test("a flow node repeats its steps with their keys, except those that failed or were undone", async () => {
+    const keys: Record<string, Set<string>> = {};
+    const use = ({ name, idempotencyKey }: StepContext): void =>
+      void (keys[name] ??= new Set()).add(idempotencyKey);
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.step("charge", use);
+      await ctx.saga("trip", async (saga) => {
+        await saga.step("mail", use);
+        await saga.step("hold", use, { compensate() {} });
+        const book = async (step: StepContext): Promise<void> => {
+          use(step);
+          if ((keys["book"]?.size ?? 0) < 3) await down();
+        };
+        await saga.step("book", book, { retry });
+      });
+    };
+    await using shop = await started({ pay: { flow } });
+    const letters = await shop.runtime.getRun("w").query("raftwork:deadLetters");
+    expect(letters).toMatchObject([{ id: "pay#0", isFlow: true }]);
+    await shop.again();
+    await shop.again();
+    await shop.run.waitForCompletion();
+    const sizes = Object.entries(keys).map(([name, { size }]) => `${name} ${size}`);
+    expect(sizes).toEqual(["charge 1", "mail 1", "hold 3", "book 3"]);
+  });
+
+  test.each([
+    { name: "is too large", result: { update: { text: "x".repeat(30_000) } } },
+    { name: "is no value", result: { update: { f() {} } } },
+    { name: "names no node", result: { nextNodes: [{ nodeName: "typo" }] } },
+  ])("a node whose result $name is undone once, however often it is retried", async (one) => {
+    const refunds: unknown[] = [];
+    const pay = {
+      execute: () => ({ ...one.result, data: "receipt" }),
+      compensate: (_step: object, { data }: { data: unknown }) => refunds.push(data),
+    };
+    await using failing = await started({ pay }, { onNodeFailure: "fail" });
+    await expect(failing.run.waitForCompletion()).rejects.toThrow('Step "pay" failed');
+    expect(refunds).toEqual(["receipt"]);
+    await using shop = await started({ pay });
+    await shop.again();
+    await shop.handle.stop();
+    await expect(shop.run.waitForCompletion()).rejects.toThrow("cancelled");
+    expect(refunds).toEqual(["receipt", "receipt"]);
+  });
+
+  test.each([true, false])("a retry in a pause runs unless it is discarded: %s", async (drops) => {
+    const { keys, pay } = payment(down);
+    await using shop = await started({ pay });
+    await shop.handle.pause();
+    await shop.again();
+    if (drops) await shop.handle.discardNode("pay#0");
+    await shop.handle.resume();
+    await shop.run.waitForCompletion();
+    expect(keys).toHaveLength(drops ? 1 : 2);
+  });
+
+  test("an id that the run never had and the discard of a running node are refused, but no repeat", async () => {
+    const next = [{ nodeName: "late", delay: "1d" }, { nodeName: "wait" }];
+    await using shop = await started({
+      pay: () => ({ nextNodes: next }),
+      late: () => {},
+      wait: { flow: (ctx: WorkflowContext) => ctx.sleep("2d") },
+    });
+    const { handle } = shop;
+    const refusal = { code: "ERR_INVALID_ARGUMENT" };
+    for (const id of ["late", "late#1", "typo#0", undefined as never]) {
+      await expect(handle.retryNode(id)).rejects.toMatchObject(refusal);
+      await expect(handle.discardNode(id)).rejects.toMatchObject(refusal);
+    }
+    await expect(handle.discardNode("wait#0")).rejects.toMatchObject(refusal);
+    await handle.discardNode("late#0");
+    await handle.discardNode("late#0");
+    await handle.retryNode("wait#0");
+    await handle.retryNode("pay#0");
+    expect((await handle.getStatus()).counts).toEqual({ executing: 1, waiting: 0, failed: 0 });
+  });
+});
