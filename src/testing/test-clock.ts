@@ -4,7 +4,8 @@
  *
  * Invariants: callbacks run one at a time, each as its own macrotask. Immediates run before timers, and no timer runs before it is due.
  * After each event of a run, housekeeping gets HOUSEKEEPING_MS, which is enough for an election. Then time jumps to the next timer of a
- * run or the test. A long sleep of the test ends with HOUSEKEEPING_MS too, so that the work that became due is done when it returns.
+ * run or the test. A long sleep of the test passes in HOPS jumps with HOUSEKEEPING_MS after each, so that idle runs are suspended and the
+ * work that became due is done when it returns.
  */
 import { invariant } from "../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
@@ -15,6 +16,8 @@ interface TestTimer {
   readonly order: number;
   readonly isHousekeeping: boolean;
   readonly isOfTest: boolean;
+  /** Jumps that are left of a long sleep. */
+  hops?: number;
   readonly callback: () => void;
 }
 
@@ -28,6 +31,8 @@ const HOUSEKEEPING_MS = 500;
 
 /** A jump from this length on passes a scan for expired runs, in ms. */
 const LONG_JUMP_MS = 60_000;
+/** A run is evicted by the fourth sweep that finds it idle, and a jump has room for one sweep. */
+const HOPS = 4;
 
 /** Virtual time, with its timers and immediates. */
 export class TestClock {
@@ -92,8 +97,10 @@ export class TestClock {
     const limit = this.#activeAt + HOUSEKEEPING_MS;
     const next = this.#first((timer) => !timer.isHousekeeping || timer.due <= limit);
     if (next === undefined) return false;
-    if (next.isOfTest && next.due - this.#now >= LONG_JUMP_MS) {
-      this.#now = next.due - HOUSEKEEPING_MS;
+    if (next.isOfTest && next.due - this.#now >= LONG_JUMP_MS) next.hops ||= HOPS;
+    if (next.hops !== undefined && next.hops > 0) {
+      this.#now += Math.max(0, Math.floor((next.due - HOUSEKEEPING_MS - this.#now) / next.hops));
+      next.hops -= 1;
       this.touch();
       return true;
     }

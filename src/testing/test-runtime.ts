@@ -367,7 +367,8 @@ function describeWait({ waitingFor, blockingError, keys }: WaitingRun): string {
     return `is blocked: ${blockingError?.name}: ${blockingError?.message}`;
   if (waitingFor === "definition") return "waits for its definition to be registered";
   if (waitingFor === "queue") return "waits for its turn in its queue";
-  return `waits for ${keys.length === 0 ? "no pending operation" : keys.join(", ")}`;
+  if (keys.length > 0) return `waits for ${keys.join(", ")}`;
+  return "is suspended, or waits for no pending operation; describe() lists its waits";
 }
 
 /** Returns the graph registry of a test runtime. `versionOf` returns the newest registered version of a workflow, or 0. */

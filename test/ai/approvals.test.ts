@@ -203,7 +203,7 @@ describe("options", () => {
     await free.signal("approval", "mine");
     expect(await free.waitForCompletion()).toBe("mine");
     const asking = await runtime.startWorkflow(workflow, true);
-    await runtime.sleep("1h");
+    await runtime.sleep("10s");
     expect(runtime.executions("buy")).toBe(1);
     expect((await errorOf(asking.waitForCompletion())).message).toContain("condition");
   });

@@ -354,3 +354,14 @@ test.each([
   await run.signal("other");
   expect([await run.waitForCompletion(), count()]).toEqual(["error", 1]);
 });
+
+test.each(["2m", "10m", "30d"] as const)(
+  "one sleep of %s in a test suspends a run",
+  async (time) => {
+    await using runtime = await TestRuntime.open({ workflows: [plain(waits)(nothing), alert] });
+    const run = await runtime.startWorkflow("w");
+    await runtime.sleep(time);
+    await runtime.restart({ workflows: [plain(waits)(bug), alert] });
+    expect(await run.describe()).toMatchObject({ waitingFor: "blocked" });
+  },
+);
