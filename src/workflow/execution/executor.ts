@@ -593,15 +593,20 @@ export class RunExecutor implements TurnTaker {
     return new GraphSupport(this);
   }
 
-  /** Offers pending operations to the dispatcher again: after this turn, or after `delayMs` if none is in progress. */
-  offerAgain(operations: Iterable<Operation>, delayMs = 0): void {
+  /** Offers pending operations to the dispatcher again: after this turn, or soon if none is in progress. */
+  offerAgain(operations: Iterable<Operation>): void {
     for (const operation of operations) this.operations.offer(operation);
     if (this.#state === "turn") return;
     this.#owner.delay(() => {
       if (this.#state !== "idle") return;
       this.#state = "turn";
       this.drained();
-    }, delayMs);
+    }, 0);
+  }
+
+  /** Calls back outside of any turn. The run's history does not record it. */
+  delay(callback: () => void, delayMs: number): void {
+    this.#owner.delay(callback, delayMs);
   }
 
   /** Ends a scope and removes its handlers. */

@@ -262,9 +262,16 @@ export class GraphSupport {
         name: "ended",
         work,
       });
+      let isCheckDue = false;
+      const check = (): void => {
+        isCheckDue = false;
+        executor.offerAgain([operation]);
+      };
       operation.waitsForGraph = () => {
         if (inherited("wait").length === 0) return false;
-        executor.offerAgain([operation], CHILDREN_CHECK_MS);
+        // The gate may ask many times, and one timer for each would multiply.
+        if (!isCheckDue) executor.delay(check, CHILDREN_CHECK_MS);
+        isCheckDue = true;
         return true;
       };
       return operation.promise;
