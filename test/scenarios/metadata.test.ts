@@ -62,6 +62,7 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
       expect(await next.waitForCompletion()).toEqual({ tenant: "acme", inStep: "acme" });
     }
     const plain = await runtime.startWorkflow(leaf);
+    await plain.waitForCompletion();
     expect((await plain.describe()).metadata).toEqual({});
   });
 
