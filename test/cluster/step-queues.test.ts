@@ -6,10 +6,11 @@ import { checkStepOptions } from "../../src/workflow/execution/step-options.ts";
 import { openSteps } from "./open.ts";
 import { StepsWorld } from "./steps-world.ts";
 
-/** Most calls at the same time, each of `ms`. */
-function most({ calls }: StepsWorld, ms: number): number {
+/** Most calls at the same time, each of `ms` unless its node is killed first. */
+function most({ calls }: StepsWorld, ms: number, killedAt: Record<string, number> = {}): number {
+  const endOf = ({ atMs, nodeId }) => Math.min(atMs + ms, killedAt[nodeId] ?? Infinity);
   const beside = calls.map(
-    ({ atMs }) => calls.filter((one) => one.atMs <= atMs && one.atMs + ms > atMs).length,
+    ({ atMs }) => calls.filter((one) => one.atMs <= atMs && endOf(one) > atMs).length,
   );
   return Math.max(...beside);
 }
@@ -46,8 +47,9 @@ test("a step needs capacity in each of its queues, and releases it when it fails
   await cluster.advance(250);
   const [node = ""] = steps.others;
   cluster.kill(node);
+  const killedAt = { [node]: cluster.scheduler.now() };
   expect(await cluster.wait(ended)).toHaveLength(10);
-  expect(most(steps, 100)).toBe(2);
+  expect(most(steps, 100, killedAt)).toBe(2);
 });
 
 test("a value that is not a queue is refused where it is passed", () => {

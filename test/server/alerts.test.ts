@@ -25,7 +25,7 @@ function seriesIn(text: string): string[] {
   );
 }
 
-/** A single node has no samples of peers or of blocked runs. */
+/** A single node has no samples of peers, blocked runs or certificates. */
 async function seriesOfLeader(): Promise<string[]> {
   const nodes = ["n1", "n2", "n3"];
   const execution = { idleEvictionMs: 100 };
@@ -37,7 +37,8 @@ async function seriesOfLeader(): Promise<string[]> {
   await cluster.wait(run.signal("go"));
   await cluster.advance(100);
   const series: string[] = [];
-  for (const { name, samples } of nodeMetrics(cluster.core(leader))) {
+  const server = { certificates: [{ expiresAt: 2, warnsAt: 1 }] };
+  for (const { name, samples } of nodeMetrics(cluster.core(leader), [], server)) {
     for (const { labels, metricName = name } of await samples()) {
       series.push([metricName, ...Object.keys(labels)].join(" "));
     }
@@ -54,6 +55,6 @@ test("every metric and label in the alert rules is one that a node exports", asy
   expect(tested.filter((series) => !exported.has(series))).toEqual([]);
 
   const named = new Set(read("../../deploy/alerts.yaml").match(/raftwork_\w+/g));
-  expect(named.size).toBe(12);
+  expect(named.size).toBe(13);
   expect(new Set(tested.map((series) => series.split(" ")[0]))).toEqual(named);
 });

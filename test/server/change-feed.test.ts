@@ -14,6 +14,8 @@ afterEach(() => {
 test("a reader of an idle run gets heartbeats while other runs are active", async () => {
   let watcher: Pick<RunWatcher, "runBlocked"> = {};
   const group = {
+    progress: { stall: null },
+    retention: { deletedAfterMs: null },
     watchers: {
       add: (input: RunWatcher) => {
         watcher = input;

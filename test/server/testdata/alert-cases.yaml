@@ -172,14 +172,14 @@ tests:
   - name: a certificate is due for renewal after five minutes
     interval: 1m
     input_series:
-      - series: 'raftwork_certificate_renewal_timestamp_seconds{job="shop",instance="a"}'
+      - series: 'raftwork_certificate_renewal_timestamp_seconds{job="shop",instance="a",option="cluster.tls"}'
         values: 300x10
     alert_rule_test:
       - { eval_time: 4m, alertname: RaftworkCertificateExpiring, exp_alerts: [] }
       - eval_time: 7m
         alertname: RaftworkCertificateExpiring
         exp_alerts:
-          - exp_labels: { job: shop, instance: a, severity: warning }
+          - exp_labels: { job: shop, instance: a, option: cluster.tls, severity: warning }
             exp_annotations:
               summary: A TLS certificate of a needs to be renewed
               description: The node's log names the certificate and the day it expires.
