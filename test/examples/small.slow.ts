@@ -278,3 +278,9 @@ test("35: the guard blocks a run with a random id before its first step", async 
     /^blocked: Workflow "invoice" calls crypto\.randomUUID\(\) at .*35-mistakes\.ts:17:\d+, .* use ctx\.uuid\(\)\n$/,
   );
 });
+
+test("36: a step that no node can run is reported, and runs on a node with its label", async () => {
+  expect(await example("36-stalled-work.ts")).toMatch(
+    /^stalled: no node with .*\nstep:render#0 waits for: label\nwith the label: done\n$/,
+  );
+});
