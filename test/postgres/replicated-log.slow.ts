@@ -85,6 +85,7 @@ async function open(size: number): Promise<Harness> {
     const log = await PostgresLog.load({ ...parts, state, limits: checkLimits(LIMITS) });
     const self = { nodeId: crypto.randomUUID(), address: "", commandLevel: 1 };
     const heartbeat = new Heartbeat({
+      isFaulty: () => false,
       ...parts,
       log,
       self,
