@@ -75,22 +75,25 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       replacement: "",
     },
   ),
-  host(
-    "host: steps without contact",
-    "a leader that is cut off goes on leading, and calling steps",
-    [
-      {
-        file: REPLICA,
-        original: "    return this.leaseLeftMs >= 0;\n",
-        replacement: "    return this.leaseLeftMs >= -Infinity;\n",
-      },
-      {
-        file: "src/raft/step.ts",
-        original: "    if (peer.config.checkQuorum) checkQuorum(peer);\n",
-        replacement: "    if (peer.config.checkQuorum && peer.id < 0) checkQuorum(peer);\n",
-      },
-    ],
-  ),
+  {
+    ...host(
+      "host: steps without contact",
+      "a leader that is cut off goes on leading, and calling steps",
+      [
+        {
+          file: REPLICA,
+          original: "    return this.leaseLeftMs >= 0;\n",
+          replacement: "    return this.leaseLeftMs >= -Infinity;\n",
+        },
+        {
+          file: "src/raft/step.ts",
+          original: "    if (peer.config.checkQuorum) checkQuorum(peer);\n",
+          replacement: "    if (peer.config.checkQuorum && peer.id < 0) checkQuorum(peer);\n",
+        },
+      ],
+    ),
+    scenario: "a leader that is cut off begins no step",
+  },
   hostPatch(
     "host: ends before the last signals",
     "a signal is accepted between the return of a function and the end of its run",
@@ -155,11 +158,14 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       replacement: `  return type === "Signal" || type === "Update";`,
     },
   ),
-  hostPatch("host: update taken twice", "an update that is sent again is handled again", {
-    file: "src/machine/calls.ts",
-    original: `first.outcome !== "done";`,
-    replacement: `(first.outcome !== "done" || command.type === "Update");`,
-  }),
+  {
+    ...hostPatch("host: update taken twice", "an update that is sent again is handled again", {
+      file: "src/machine/calls.ts",
+      original: `first.outcome !== "done";`,
+      replacement: `(first.outcome !== "done" || command.type === "Update");`,
+    }),
+    scenario: "an update that is sent again is handled once",
+  },
   hostPatch("host: timer fired twice", "a timer that has fired stays pending", {
     file: "src/machine/own-commands.ts",
     original: `  else removePending(run, key, changes);

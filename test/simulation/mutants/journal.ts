@@ -113,19 +113,22 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
       replacement: "      record: { ...this.#record, appliedIndex: this.#hardState.commit },\n",
     },
   ),
-  journal(
-    "journal before the state of a snapshot",
-    "a crash in between leaves a log without the state that it begins behind",
-    {
-      file: NODE_STORE,
-      original: `      if (switches.length > 0) await this.#writes.exclusively("save", () => this.#switch(switches));
+  {
+    ...journal(
+      "journal before the state of a snapshot",
+      "a crash in between leaves a log without the state that it begins behind",
+      {
+        file: NODE_STORE,
+        original: `      if (switches.length > 0) await this.#writes.exclusively("save", () => this.#switch(switches));
       const places = await this.#append(written);
 `,
-      replacement: `      const places = await this.#append(written);
+        replacement: `      const places = await this.#append(written);
       if (switches.length > 0) await this.#writes.exclusively("save", () => this.#switch(switches));
 `,
-    },
-  ),
+      },
+    ),
+    scenario: "a snapshot's state is durable before the journal says so",
+  },
   journal(
     "last file removed beside the first frame of the next",
     "a crash leaves a journal that does not say where the groups stood",
@@ -147,13 +150,16 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     ),
     scenario: "a file of the journal goes on where the one before it ends",
   },
-  journal(
-    "nothing replaces what a file begins with",
-    "the last entry of a file that is gone need not be committed when the next one begins",
-    {
-      file: LOADER,
-      original: "if (first <= committed || first > lastIndex + 1) {",
-      replacement: "if (first <= committed || first <= trimmedIndex || first > lastIndex + 1) {",
-    },
-  ),
+  {
+    ...journal(
+      "nothing replaces what a file begins with",
+      "the last entry of a file that is gone need not be committed when the next one begins",
+      {
+        file: LOADER,
+        original: "if (first <= committed || first > lastIndex + 1) {",
+        replacement: "if (first <= committed || first <= trimmedIndex || first > lastIndex + 1) {",
+      },
+    ),
+    scenario: "a journal may begin by replacing an entry of a removed file",
+  },
 ];

@@ -13,8 +13,15 @@ import {
   oldReportsAreOfNoInterest,
   queuesHoldOverLeaders,
   roomIsGivenBack,
+  stepsNeedContact,
 } from "./steps.ts";
-import { filesFollowEachOther, votesStay } from "./storage.ts";
+import {
+  filesFollowEachOther,
+  firstFilesMayReplace,
+  statesComeFirst,
+  votesStay,
+} from "./storage.ts";
+import { updatesAreTakenOnce } from "./updates.ts";
 
 /** Relative to the project, which the process runs in. */
 const FILES = "test/transport/testdata/tls";
@@ -24,6 +31,8 @@ export const HOST_SCENARIOS: ReadonlyMap<string, () => Promise<void>> = new Map(
   ["a node without a certificate of the cluster is refused", strangersAreRefused],
   ["a file of the journal goes on where the one before it ends", filesFollowEachOther],
   ["a vote outlives the file that it was written to", votesStay],
+  ["a snapshot's state is durable before the journal says so", statesComeFirst],
+  ["a journal may begin by replacing an entry of a removed file", firstFilesMayReplace],
   ["nothing is answered for a state that a snapshot has replaced", formerStatesAreSilent],
   ["a queue takes no more steps when its leader dies", queuesHoldOverLeaders],
   ["a queue's rate holds over a restart", ratesOutliveNodes],
@@ -34,6 +43,8 @@ export const HOST_SCENARIOS: ReadonlyMap<string, () => Promise<void>> = new Map(
   ["a step that a node hears of when it is long committed does not begin", lateStepsDoNotBegin],
   ["an attempt that has failed does not begin elsewhere", failedAttemptsDoNotBegin],
   ["what is said again of an attempt is not taken for the next one's", oldReportsAreOfNoInterest],
+  ["a leader that is cut off begins no step", stepsNeedContact],
+  ["an update that is sent again is handled once", updatesAreTakenOnce],
 ]);
 
 async function strangersAreRefused(): Promise<void> {

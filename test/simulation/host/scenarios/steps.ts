@@ -133,6 +133,24 @@ export function lateStepsDoNotBegin(): Promise<void> {
   });
 }
 
+/** A leader is cut off while steps wait for the rate of their queue. */
+export function stepsNeedContact(): Promise<void> {
+  return inWorld(["n1", "n2", "n3"], async (steps) => {
+    const { cluster, leader, others } = steps;
+    const queue = defineQueue({ name: "slow", rate: { limit: 1, per: "5s" } });
+    await steps.start({ count: 3, ms: 1, options: { runOn: "leader", queue } });
+    await cluster.until(() => steps.calls.length === 1);
+    for (const other of others) {
+      cluster.network.cut(leader, other);
+      cluster.network.cut(other, leader);
+    }
+    await cluster.advance(6000);
+    const { length } = steps.calls.filter(({ nodeId }) => nodeId === leader);
+    cluster.network.healAll();
+    if (length > 1) throw new Error("a step began on a leader that had been cut off for 5 s");
+  });
+}
+
 /** A message that was meant for another node asks for an attempt that has failed, in the words of the leader in office. */
 export function failedAttemptsDoNotBegin(): Promise<void> {
   return inWorld(["n1", "n2", "n3"], async (steps) => {

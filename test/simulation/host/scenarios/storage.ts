@@ -1,5 +1,10 @@
 /** Guarantees of the storage in situations that a simulated run reaches once in thousands of seeds. */
-import type { ConfState } from "../../../../src/raft/types.ts";
+import {
+  type ConfState,
+  type Entry,
+  type HardState,
+  NO_BYTES,
+} from "../../../../src/raft/types.ts";
 import {
   type NodeIdentity,
   STORAGE_FORMAT_VERSION,
@@ -51,6 +56,55 @@ export async function filesFollowEachOther(): Promise<void> {
   }
 }
 
+/** A crash comes while the state of a snapshot is written: the journal must not have gone on to it. */
+export async function statesComeFirst(): Promise<void> {
+  const disk = new MemoryDisk();
+  const state = { isHeld: false, hasWaited: false };
+  const node = await NodeStore.open(withHeldState(await disk.open(), state), OPTIONS);
+  await node.initialise(IDENTITY);
+  const group = await node.createGroup({ group: 1, replicaId: 1, confState: CONF });
+  const generation = group.ranges.startStaging();
+  await node.save([
+    { group: 1, state: null, staged: { generation, keys: ["a"], values: [new Uint8Array(1)] } },
+  ]);
+  state.isHeld = true;
+  const installed = { generation, index: 30, term: 3, confState: CONF };
+  const hardState = { term: 3, vote: 0, commit: 30 };
+  void node.flush([{ group: 1, entries: [], hardState, installed }]);
+  while (!state.hasWaited) await new Promise((resolve) => setImmediate(resolve));
+  disk.crash();
+  const again = await NodeStore.open(await disk.open(), OPTIONS);
+  const last = again.group(1).lastIndex();
+  if (last !== 1) throw new Error(`the log ends at ${last}, and the state is that of 1`);
+  disk.crash();
+}
+
+/** A new leader replaces the last entry of a file, and that file is removed: the journal begins with a replacement. */
+export async function firstFilesMayReplace(): Promise<void> {
+  const disk = new MemoryDisk();
+  const node = await NodeStore.open(await disk.open(), { ...OPTIONS, trailingEntries: 0 });
+  await node.initialise(IDENTITY);
+  const { generation } = await node.createGroup({ group: 1, replicaId: 1, confState: CONF });
+  const append = (indexes: readonly number[], hardState: HardState): Promise<void> => {
+    const { term } = hardState;
+    const entries = indexes.map(
+      (index): Entry => ({ type: "normal", index, term, data: NO_BYTES }),
+    );
+    return node.flush([{ group: 1, entries, hardState }]);
+  };
+  await append([2, 3], { term: 2, vote: 0, commit: 1 });
+  const before = [...disk.journal.keys()];
+  await append([3, 4], { term: 3, vote: 0, commit: 3 });
+  const changes = { keys: [], values: [] };
+  await node.save([{ group: 1, state: { appliedIndex: 3, generation, confState: CONF, changes } }]);
+  await node.close();
+  if (disk.journal.has(before[0] ?? 0)) throw new Error("no file was removed");
+  const again = await NodeStore.open(await disk.open(), OPTIONS);
+  const last = again.group(1).lastIndex();
+  if (last !== 4) throw new Error(`the log ends at ${last}, expected 4`);
+  disk.crash();
+}
+
 /** A vote outlives the file that it was written to, while another group fills the files behind it. */
 export async function votesStay(): Promise<void> {
   const disk = new MemoryDisk();
@@ -75,6 +129,27 @@ export async function votesStay(): Promise<void> {
   const { vote } = again.group(1).hardState;
   if (vote !== 2) throw new Error(`the vote for 2 has become one for ${vote}`);
   disk.crash();
+}
+
+/** The same, whose writes of the database never come to an end while they are held. */
+function withHeldState(
+  backend: StorageBackend,
+  state: { readonly isHeld: boolean; hasWaited: boolean },
+): StorageBackend {
+  const { keyValue } = backend;
+  return {
+    ...held(backend, { isHeld: false }),
+    keyValue: {
+      get: (key) => keyValue.get(key),
+      scan: (range, options) => keyValue.scan(range, options),
+      snapshot: () => keyValue.snapshot(),
+      close: () => keyValue.close(),
+      write: (batch) => {
+        state.hasWaited = state.isHeld;
+        return state.isHeld ? new Promise(() => {}) : keyValue.write(batch);
+      },
+    },
+  };
 }
 
 /** The same, whose writes of the journal never come to an end while they are held, and whose files stay while they are kept. */
