@@ -21,6 +21,8 @@ import { IS_FULL } from "../support/suite.ts";
 import { buildRelease, root } from "./releases.ts";
 
 const PHASES = IS_FULL ? ["start", "rows", "tables", "journal"] : ["rows"];
+/** The release checks its tables first, and takes compressed ones for corrupt. */
+const REFUSED = [expect.stringMatching(/^ERR_(DATA_DIR_MISMATCH|STORAGE_CORRUPTED)$/)];
 
 /** Runs a process to its end. Returns its signal or exit code, and its lines. */
 function runNode(plan: object): Promise<{ end: unknown; lines: string[] }> {
@@ -60,7 +62,7 @@ test("kills while a directory of 39a055e is encrypted and its key is rotated los
   for (const phase of PHASES) {
     await runUntil(phase);
     if (phase !== "journal") expect(filesWith(dataDir, "secret"), phase).not.toEqual([]);
-    expect((await runNode({ build: release, dataDir })).lines).toEqual(["ERR_DATA_DIR_MISMATCH"]);
+    expect((await runNode({ build: release, dataDir })).lines).toEqual(REFUSED);
   }
   await runUntil("encrypted");
   expect(filesWith(dataDir, "secret")).toEqual([]);
@@ -76,7 +78,7 @@ test("kills while a directory of 39a055e is encrypted and its key is rotated los
   expect(databaseFilesOfKey(dataDir, "first-key")).toEqual([]);
   expect(journalFilesOfKey(dataDir, "first-key")).toEqual([]);
 
-  expect((await runNode({ build: release, dataDir })).lines).toEqual(["ERR_DATA_DIR_MISMATCH"]);
+  expect((await runNode({ build: release, dataDir })).lines).toEqual(REFUSED);
 
   const encryption = { keys: () => ringOf("second-key") };
   await using runtime = await WorkflowRuntime.open({ dataDir, encryption, logLevel: "silent" });
