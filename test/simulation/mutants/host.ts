@@ -230,12 +230,19 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     }),
     simulator: "host",
   },
-  hostPatch("host: delivered and not removed", "a row of the outbox that stays when it is done", {
-    file: "src/machine/outbox.ts",
-    original: `    changes.removeReadable(key);
+  {
+    ...hostPatch(
+      "host: delivered and not removed",
+      "a row of the outbox that stays when it is done",
+      {
+        file: "src/machine/outbox.ts",
+        original: `    changes.removeReadable(key);
 `,
-    replacement: "",
-  }),
+        replacement: "",
+      },
+    ),
+    scenario: "a row of the outbox is gone when it is delivered",
+  },
   hostPatch("host: sent under a fresh id", "each leader sends a call of a run anew", {
     file: "src/workflow/execution/context/other-runs.ts",
     original: "const ids = sendIds(runId, key);",

@@ -65,7 +65,6 @@ export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "host: places filled twice": 28,
   "host: places forgotten": 4,
   "host: place lost on the way": 4,
-  "host: delivered and not removed": 1,
   "host: sent under a fresh id": 1,
   "host: a queue takes one more": 1,
   "host: flushed before the journal is": 1,

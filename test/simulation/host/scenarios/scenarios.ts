@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { openGrpcTransport } from "../../../../src/transport/grpc-transport.ts";
-import { childrenChangeParents } from "./children.ts";
+import { childrenChangeParents, deliveredRowsAreGone } from "./children.ts";
 import { queuedForksWait, ratesOutliveNodes } from "./queues.ts";
 import { formerStatesAreSilent } from "./state.ts";
 import {
@@ -38,6 +38,7 @@ export const HOST_SCENARIOS: ReadonlyMap<string, () => Promise<void>> = new Map(
   ["a queue's rate holds over a restart", ratesOutliveNodes],
   ["a queued fork runs no step before its turn", queuedForksWait],
   ["a child passes to a fork and to its next run, and ends with that", childrenChangeParents],
+  ["a row of the outbox is gone when it is delivered", deliveredRowsAreGone],
   ["a step whose end was heard and not committed does not run again", endsAreKept],
   ["a queue has room again when the node of its step has died", roomIsGivenBack],
   ["a step that a node hears of when it is long committed does not begin", lateStepsDoNotBegin],
