@@ -62,9 +62,12 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   });
 });
 
+/** For a real timer that must not fire before the turn has ended, however slow the machine is. */
+const UNREF = { ref: false };
+
 test("a timer as the first await is reported with workflow, line and ctx.sleep", async () => {
   const line = Number(/:(\d+):\d+\)?$/.exec(new Error().stack?.split("\n")[1] ?? "")?.[1]) + 1;
-  const remind = defineWorkflow({ name: "remind", version: 2 }, async () => delay(1));
+  const remind = defineWorkflow({ name: "remind", version: 2 }, async () => delay(1e6, 0, UNREF));
   await using runtime = await TestRuntime.open({ workflows: [remind] });
   const run = await runtime.startWorkflow(remind);
   await runtime.sleep("1s");
