@@ -1,7 +1,7 @@
 /**
  * OpenThrows blocks a run whose replay throws where the run has already been, so that a bad deployment can be rolled back. A throw is open
  * while the engine acts on it: it fails the run or an update, or undoes a saga. The engine cannot see one that the workflow's own `catch`
- * or `finally` holds. The throw of a graph node that `onFailure` or a dead letter takes is judged once, before a leader goes live.
+ * or `finally` holds. The throw of a graph node that `onFailure` or a dead letter takes is judged until this node dispatches the run.
  *
  * Invariant: the code that wrote the history is never blocked. It has created every operation that the state knows, and it was suspended
  * only when it had no end to propose and no step to start.
@@ -68,7 +68,7 @@ export class OpenThrows {
   contradiction(): string | null {
     const { run, operations, fork, patches, progress, lead, isGuessing } = this.#executor;
     for (const { answered } of this.all) if (answered !== undefined) return answered;
-    const hasHandled = this.handled.size > 0 && progress.state === "catchingUp";
+    const hasHandled = this.handled.size > 0 && progress.state !== "live";
     if (this.all.size === 0 && !hasHandled) return null;
     if (isGuessing || patches.isOpen || this.#isQueued()) return null;
     // A live leader has already passed this check, unless a marker was still open.
