@@ -2,8 +2,8 @@
  * Accepts the streams that other nodes open and reads their Opening. Passes a stream on if the sender's identity is valid and the stream
  * is addressed to this node.
  *
- * Invariant: nothing from a stream reaches a queue, a handler or a snapshot before its Opening has been checked. A stream that sends
- * nothing within the dial timeout is cancelled.
+ * Invariant: nothing from a stream reaches a queue, a handler or a snapshot before its Opening has been checked; each call has its own.
+ * A new stream that sends nothing within the dial timeout is cancelled.
  *
  * A node that is starting or empty does not know its cluster yet. It responds "not ready" to a stream that names a cluster, so that the
  * sender retries; this is not an identity refusal. Calls that name no cluster (gossip, joining) are handled.
@@ -83,6 +83,9 @@ export class Acceptor {
       scheduler.clearTimeout(timer);
       this.#openingTimers.delete(timer);
     };
+    const awaitOpening = (): void => {
+      isOpen = false;
+    };
     return {
       onMessage: (message) => {
         if (isOpen) {
@@ -92,7 +95,7 @@ export class Acceptor {
         isOpen = true;
         clearTimer();
         if (this.#isClosed) stream.cancel();
-        else rest = this.#open(method, stream, message);
+        else rest = this.#open(method, stream, message, awaitOpening);
       },
       onEnd: () => rest?.onEnd?.(),
       onClose: (error) => {
@@ -102,7 +105,8 @@ export class Acceptor {
     };
   }
 
-  #open(method: WireMethod, stream: AcceptedStream, message: Uint8Array): Rest {
+  /** `onIdle` is called when a call is answered and its stream stays open. */
+  #open(method: WireMethod, stream: AcceptedStream, message: Uint8Array, onIdle: () => void): Rest {
     const { common } = this.#parts;
     let opening: Opening;
     let want: SnapshotWant | null = null;
@@ -120,7 +124,7 @@ export class Acceptor {
     if (difference !== null) return this.#refuseIdentity(stream, opening, difference);
     if (identity.isTooEarlyFor(opening.to)) return this.#refuse(stream, NOT_READY);
     if (method === "Call") {
-      const onGone = this.#parts.calls.accept(opening, stream);
+      const onGone = this.#parts.calls.accept(opening, stream, onIdle);
       return { onMessage: () => {}, onEnd: onGone, onClose: onGone };
     }
     if (common.listener === null || !identity.isKnown) return this.#refuse(stream, NOT_READY);

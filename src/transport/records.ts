@@ -55,6 +55,8 @@ export interface Answer {
   readonly found: string;
   /** Boot id of the responding node (boot-id.ts); "" if unknown. */
   readonly life: string;
+  /** True if the stream of a call accepts another call. Releases up to 0.3.0 end it. */
+  readonly staysOpen: boolean;
 }
 
 /** Asks a node to fetch a snapshot. */
@@ -138,6 +140,7 @@ export function encodeAnswer(
     expected: truncate(answer.expected),
     found: truncate(answer.found),
     life: bootIdToWire(answer.life ?? UNKNOWN_BOOT_ID),
+    staysOpen: answer.staysOpen ?? false,
   }).finish();
 }
 
@@ -154,6 +157,7 @@ export function decodeAnswer(message: Uint8Array): Answer {
     expected: truncate(text(found.expected, "answer.expected")),
     found: truncate(text(found.found, "answer.found")),
     life: bootIdFromWire(bytes(found.life, "answer.life"), "answer.life"),
+    staysOpen: found.staysOpen,
   };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Unary calls between nodes: CallClient makes them and CallServer handles them. Each call is a separate stream on a connection that is
- * shared per address.
+ * Unary calls between nodes: CallClient makes them and CallServer handles them. A call has a stream to itself, on a connection that is
+ * shared per address. Opening a stream costs several times as much as a message, so that of a successful call is reused.
  *
  * After a failure, a connection is retired: calls in flight keep using it, it closes with the last of them, and the next call dials a new
  * one. So no call waits for a backoff, and a broken stream does not break other calls.
@@ -21,11 +21,23 @@ import { TaskGroup } from "../util/task-group.ts";
 import { type AcceptedStream, CERTIFICATE_FIELD } from "./certified-ids.ts";
 import type { TransportCommon } from "./common.ts";
 import { answererDifference, CallerMismatchError, type ExpectedName } from "./identity.ts";
-import { type Answer, decodeAnswer, encodeAnswer, NO_NAME, type Opening } from "./records.ts";
+import {
+  type Answer,
+  decodeAnswer,
+  encodeAnswer,
+  encodeOpening,
+  NO_NAME,
+  type Opening,
+  type OutgoingOpening,
+} from "./records.ts";
 import type { CallHandler, CallOptions, NodeName } from "./transport.ts";
 import { NeverConnectedError, type WireConnection, type WireStream } from "./wire.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
+/** Maximum number of idle streams on one connection. */
+const IDLE_STREAMS_MAX = 256;
+/** The stream of a larger request is not reused, because it may keep the request in memory. In bytes. */
+const REUSE_BYTES_MAX = 64 * 1024;
 
 /** Destination of a call, and the node that is expected there. */
 export interface CallDestination {
@@ -39,9 +51,19 @@ export interface CallDestination {
 
 interface SharedConnection {
   readonly connection: WireConnection;
+  /** Streams that wait for their next call, the latest last. */
+  readonly idle: CallStream[];
   calls: number;
   isPersistent: boolean;
   isRetired: boolean;
+}
+
+interface CallStream {
+  readonly stream: WireStream;
+  /** The node for which it was opened. Only that id was compared with the certificate. */
+  readonly nodeId: string;
+  /** Null while it is idle. */
+  call: PendingRpc | null;
 }
 
 /** A call in flight. */
@@ -49,7 +71,7 @@ interface PendingRpc {
   readonly destination: CallDestination;
   readonly method: string;
   readonly shared: SharedConnection;
-  readonly settle: (end: () => void) => void;
+  readonly settle: (end: () => void, staysOpen?: boolean) => void;
   resolve(payload: Uint8Array): void;
   reject(error: unknown): void;
 }
@@ -119,13 +141,18 @@ export class CallClient {
     const { abortSignal, timeoutMs, payload } = options;
     const shared = this.#acquireConnection(destination);
     let timer: TimerHandle | null = null;
-    let stream: WireStream | null = null;
-    const settle = (end: () => void): void => {
+    const to: NodeName = { ...NO_NAME, ...definedFields(destination.expect) };
+    const { nodeIdIn } = options;
+    const mayReuse =
+      to.nodeId !== "" && nodeIdIn === undefined && payload.length <= REUSE_BYTES_MAX;
+    const settle = (end: () => void, staysOpen = false): void => {
       if (!this.#pending.delete(pending)) return;
       if (timer !== null) scheduler.clearTimeout(timer);
       abortSignal?.removeEventListener("abort", onAbort);
-      // If there is no response yet, ending the stream notifies the handler that the caller has given up.
-      stream?.end();
+      used.call = null;
+      if (staysOpen && mayReuse && shared.idle.length < IDLE_STREAMS_MAX) shared.idle.push(used);
+      // If there is no response yet, this notifies the handler that the caller has given up, without a stream reset.
+      else used.stream.end();
       shared.calls -= 1;
       this.#closeIdle(destination.address, shared);
       end();
@@ -141,14 +168,31 @@ export class CallClient {
         timeoutMs,
       );
     }
-    const to: NodeName = { ...NO_NAME, ...definedFields(destination.expect) };
-    // The stream stays open until the call settles. Ending it then notifies the other side without a stream reset.
     const opening = { from: identity.name, to, method, payload };
-    stream = this.#common.open(shared.connection, "Call", opening, {
-      onMessage: (message) => this.#onAnswer(pending, message),
-      onClose: (error) => this.#onStreamClosed(pending, error),
-      nodeIdIn: options.nodeIdIn,
+    const idle =
+      mayReuse && shared.idle.at(-1)?.nodeId === to.nodeId ? shared.idle.pop() : undefined;
+    const used = idle ?? this.#openStream(shared, opening, nodeIdIn);
+    used.call = pending;
+    idle?.stream.write(encodeOpening(opening));
+  }
+
+  #openStream(
+    shared: SharedConnection,
+    opening: OutgoingOpening,
+    nodeIdIn: CallOptions["nodeIdIn"],
+  ): CallStream {
+    const stream = this.#common.open(shared.connection, "Call", opening, {
+      onMessage: (message) => {
+        if (opened.call !== null) this.#onAnswer(opened.call, message);
+      },
+      onClose: (error) => {
+        if (opened.call !== null) this.#onStreamClosed(opened.call, error);
+        else if (shared.idle.includes(opened)) shared.idle.splice(shared.idle.indexOf(opened), 1);
+      },
+      nodeIdIn,
     });
+    const opened: CallStream = { stream, nodeId: opening.to.nodeId, call: null };
+    return opened;
   }
 
   #onAnswer(pending: PendingRpc, message: Uint8Array): void {
@@ -174,10 +218,13 @@ export class CallClient {
       this.#retire(pending);
     }
     const failure = this.#failureOf(pending, answer);
-    pending.settle(() => {
-      if (failure === null) pending.resolve(answer.payload);
-      else pending.reject(failure);
-    });
+    pending.settle(
+      () => {
+        if (failure === null) pending.resolve(answer.payload);
+        else pending.reject(failure);
+      },
+      failure === null && answer.staysOpen,
+    );
   }
 
   #failureOf({ destination, method }: PendingRpc, answer: Answer): Error | null {
@@ -218,7 +265,6 @@ export class CallClient {
   }
 
   #onStreamClosed(pending: PendingRpc, error: Error | null): void {
-    if (!this.#pending.has(pending)) return;
     this.#retire(pending);
     const { peer } = pending.destination;
     const reason = error?.message ?? "the stream ended without a response";
@@ -242,7 +288,7 @@ export class CallClient {
     let shared = this.#connections.get(address);
     if (shared === undefined) {
       const connection = this.#common.wire.connect(address);
-      shared = { connection, calls: 0, isPersistent, isRetired: false };
+      shared = { connection, idle: [], calls: 0, isPersistent, isRetired: false };
       this.#connections.set(address, shared);
     }
     shared.isPersistent ||= isPersistent;
@@ -303,8 +349,8 @@ export class CallServer {
     this.#handlers.set(method, handler);
   }
 
-  /** Handles one call. Returns a function to call when the caller stops waiting. */
-  accept(opening: Opening, stream: WireStream): () => void {
+  /** Handles one call, and calls `onIdle` if its stream then accepts another. Returns a function to call when the caller stops waiting. */
+  accept(opening: Opening, stream: WireStream, onIdle: () => void): () => void {
     const handler = this.#handlers.get(opening.method);
     if (handler === undefined) {
       this.#answer(stream, { status: "unknownMethod", found: "the node has no such method" });
@@ -320,7 +366,7 @@ export class CallServer {
     this.#running.add(controller);
     this.#tasks.run(opening.method, async () => {
       try {
-        await this.#run({ handler, opening, stream, controller });
+        await this.#run({ handler, opening, stream, controller, onIdle });
       } finally {
         this.#running.delete(controller);
       }
@@ -342,8 +388,9 @@ export class CallServer {
     opening: Opening;
     stream: AcceptedStream;
     controller: AbortController;
+    onIdle: () => void;
   }): Promise<void> {
-    const { handler, opening, stream, controller } = call;
+    const { handler, opening, stream, controller, onIdle } = call;
     const { frameBytesMax } = this.#common.settings;
     const { method } = opening;
     let payload: Uint8Array;
@@ -366,12 +413,16 @@ export class CallServer {
       this.#answer(stream, { status: "failed", found });
       return;
     }
-    if (payload.length <= frameBytesMax) this.#answer(stream, { status: "done", payload });
-    else this.#answer(stream, { status: "tooLarge", found: `${payload.length}` });
+    if (payload.length > frameBytesMax) {
+      this.#answer(stream, { status: "tooLarge", found: `${payload.length}` });
+      return;
+    }
+    this.#answer(stream, { status: "done", payload, staysOpen: true });
+    onIdle();
   }
 
   #answer(stream: WireStream, answer: Partial<Answer> & Pick<Answer, "status">): void {
     stream.write(encodeAnswer({ ...answer, name: this.#common.identity.name }));
-    stream.end();
+    if (answer.staysOpen !== true) stream.end();
   }
 }
