@@ -1,6 +1,6 @@
 /**
  * Tallies count runs from the rows of a scan, when keys and records have everything that the filter needs. They serve the counts that
- * the run index (run-index.ts) cannot, and all while it is loading. Other counts use a search (run-listing.ts), which looks up each run.
+ * the run index (run-index.ts) cannot, and those by status while it is loading. Other counts use a search (run-listing.ts), which looks up each run.
  */
 
 import type { RunStatusName } from "./base/names.ts";
@@ -61,6 +61,11 @@ export function isIndexed(
   const { attributes = [], workflowId, text, needsLook } = request.conditions;
   if (typeof request.by === "object" && request.by !== null) return false;
   return attributes.length === 0 && (workflowId ?? text) === undefined && needsLook !== true;
+}
+
+/** True if a count that the run index could answer must otherwise read all run records, and not only keys. */
+export function needsRecords(request: CountRequest): boolean {
+  return tallyOf(request)?.isByStatus !== true;
 }
 
 /** Returns the scans that count runs without looking up each one; null if that is not possible. */

@@ -141,6 +141,19 @@ test("counts read no rows, and lists by workflow or period little more than they
   expect(Math.max(rows, lookups.mock.calls.length)).toBeLessThanOrEqual(1 + length);
 });
 
+test("the first counts of a node read the run records once", async () => {
+  const at = await openWithLeader({ seed: 1, nodes: ["n1"], workflows });
+  await at.wait(at.node("n1").runWorkflow(workflows[0] as (typeof workflows)[0], 0));
+  const { calls, reader } = at.core("n1").group;
+  const scans = vi.spyOn(reader.state.overlay, "scan");
+  const parts = [{}, { workflowName: "order" }, { period: { from: 0, to: Infinity } }];
+  const counts = parts.map((part) =>
+    calls.count({ conditions: { ...ALL, ...part }, by: "workflowName" }, LOCAL),
+  );
+  expect(await at.wait(Promise.all(counts))).toEqual(parts.map(() => new Map([["order", 1]])));
+  expect(scans.mock.calls.filter(([range]) => range.gte.startsWith("run/"))).toHaveLength(1);
+});
+
 test("a search that takes longer than callTimeout does not blame the quorum", async () => {
   const at = await openWithLeader({ seed: 1, workflows });
   const leader = await at.waitForLeader();

@@ -55,6 +55,7 @@ import {
   groupOfRun,
   groupsOf,
   isIndexed,
+  needsRecords,
   talliesOf,
 } from "../../model/run-tally.ts";
 import {
@@ -325,6 +326,8 @@ export class RunReader {
       counts.set(group, (counts.get(group) ?? 0) + runs);
     };
     if (isIndexed(request)) {
+      // A scan of its own would read the same rows as the load, and slow it down.
+      if (needsRecords(request)) await this.loadIndex();
       const kinds = this.loadedIndex()?.count(conditions, request.visitor);
       for (const [kind, runs] of kinds ?? []) add(groupOfRun(kind, request.by), runs);
       if (kinds !== undefined) return counts;
