@@ -42,7 +42,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --sleepers 100000                           that many sleeping runs
   --runs 100000                               listing that many runs
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
-      [--parts reads,writes,join,expiry]      FOLDER retains the store for the next call
+      [--parts reads,writes]                  FOLDER retains the store for the next call. Other parts: join,
+      [--postgres URL]                        expiry, backup, and with a URL postgres-start and postgres-day
   --deleting 10000                            deleting that many runs
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
@@ -83,6 +84,7 @@ const { values, positionals } = parseArgs({
     runs: { type: "string" },
     "old-store": { type: "string" },
     keep: { type: "string" },
+    postgres: { type: "string" },
     parts: { type: "string", default: "reads,writes" },
     queued: { type: "string" },
     deleting: { type: "string" },
@@ -168,7 +170,11 @@ const SIZED = [
     option: "old-store",
     min: 100,
     measure: (runs: number) =>
-      measureOldStore(runs, { keep: values.keep, parts: values.parts.split(",") }),
+      measureOldStore(runs, {
+        keep: values.keep,
+        postgres: values.postgres,
+        parts: values.parts.split(","),
+      }),
   },
   { option: "deleting", min: 1, measure: measureDeleting },
   { option: "disk", min: 1, measure: measureDisk },

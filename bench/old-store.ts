@@ -13,6 +13,7 @@ import { type RunFilter, type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { type Figure, percentile } from "./figures.ts";
 import { makeDirectory } from "./node.ts";
+import { measurePostgres } from "./old-store-postgres.ts";
 import { addRuns, OPTIONS, rare, STEPS, settle, writtenBytes } from "./old-store-runs.ts";
 
 /** What to measure, and where the store is. */
@@ -21,10 +22,12 @@ interface OldStoreOptions {
   readonly parts: readonly string[];
   /** Folder in which stores are retained for later calls. @defaultValue none */
   readonly keep: string | undefined;
+  /** URL of a PostgreSQL database, for the parts that need one. */
+  readonly postgres: string | undefined;
 }
 
 /** A copy of the store. */
-interface Store {
+export interface Store extends Pick<OldStoreOptions, "postgres"> {
   readonly dataDir: string;
   readonly runs: number;
   readonly add: (metric: string, value: number, unit: string) => void;
@@ -35,6 +38,9 @@ const PARTS: Readonly<Record<string, (store: Store) => Promise<void>>> = {
   writes: measureWrites,
   join: measureJoin,
   expiry: measureExpiry,
+  backup: measureBackup,
+  "postgres-start": (store) => measurePostgres(store, 0),
+  "postgres-day": (store) => measurePostgres(store, 24),
 };
 const REPEATS = 5;
 /** Enough runs for several rounds of compactions. */
@@ -60,7 +66,7 @@ export async function measureOldStore(runs: number, options: OldStoreOptions): P
     for (const part of parts) {
       const dataDir = join(directory, "copy");
       cpSync(original, dataDir, { recursive: true });
-      await part({ dataDir, runs, add });
+      await part({ dataDir, runs, add, postgres: options.postgres });
       rmSync(dataDir, { recursive: true });
     }
     return figures;
@@ -94,7 +100,7 @@ async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
 
 async function measureReads({ dataDir, runs, add }: Store): Promise<void> {
   const from = performance.now();
-  await using runtime = await open(dataDir);
+  await using runtime = await open(dataDir, { callTimeout: "5m" });
   add("open", performance.now() - from, "ms");
   add("after_open_cpu", await cpuMsOf(settle), "ms");
   const server = await serve(runtime, { listen: false, auth: { anonymous: "admin" } });
@@ -105,7 +111,9 @@ async function measureReads({ dataDir, runs, add }: Store): Promise<void> {
     return text;
   };
   const firstView = () => Promise.all(FIRST_VIEW.map(get));
+  const viewFrom = performance.now();
   add("first_view_after_open_cpu", await cpuMsOf(firstView), "ms");
+  add("first_view_after_open", performance.now() - viewFrom, "ms");
   const count = async (filter: RunFilter, expected: number): Promise<void> => {
     const found = await runtime.countRuns(filter);
     if (found !== expected) throw new Error(`Expected ${expected} runs, got ${found}`);
@@ -216,6 +224,24 @@ async function measureExpiry({ dataDir, runs, add }: Store): Promise<void> {
   add("expiry_runs_left", await runtime.countRuns({}), "runs");
   add("expiry_database", diskBytes(join(dataDir, "db")) / 1e6, "MB");
   add("expiry_slowest_run", slowestMs, "ms");
+}
+
+/** Backs the node up while runs arrive. The tables that the backup reads cannot be deleted until it ends. */
+async function measureBackup({ dataDir, add }: Store): Promise<void> {
+  await using runtime = await open(dataDir);
+  await settle();
+  const [file, from] = [`${dataDir}.rwb`, performance.now()];
+  const backup = { isDone: false };
+  const done = runtime.backup(file).finally(() => (backup.isDone = true));
+  let most = 0;
+  while (!backup.isDone) {
+    await Promise.all([addRuns(runtime, 100), Promise.race([done, delay(1000)])]);
+    most = Math.max(most, diskBytes(dataDir));
+  }
+  add("backup", (performance.now() - from) / 1000, "s");
+  add("backup_file", statSync(file).size / 1e6, "MB");
+  add("backup_disk_max", most / 1e6, "MB");
+  rmSync(file);
 }
 
 function diskBytes(directory: string): number {
