@@ -16,6 +16,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { IntervalTimer } from "./interval-timer.ts";
 import type { PublishingGroup } from "./publishing.ts";
+import { publishCommand } from "./publishing.ts";
 import type { Leadership } from "./transfer.ts";
 
 /** The part of the group that the watch uses. */
@@ -159,7 +160,7 @@ export class DefinitionWatch {
       { successor },
       "transferring leadership to a node that has the missing workflow definitions",
     );
-    const command = { type: "MemberPublish", nodeId, incarnation, workflows } as const;
+    const command = publishCommand({ nodeId, incarnation, workflows }, group);
     const recorded = await group.proposeMember({ ...command, handsOver: true });
     if (recorded?.outcome !== "published" || this.#isStopped) return;
     await group.drain(DRAIN_MS);

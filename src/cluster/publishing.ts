@@ -4,8 +4,13 @@
  */
 
 import { LEVELS } from "../model/base/levels.ts";
+import type { MemberPublish } from "../model/commands/command.ts";
 import { haveSameOptions, levelOfAll, type Member } from "../model/commands/members.ts";
-import type { Published, PublishedWorkflow } from "../model/commands/published.ts";
+import {
+  type Published,
+  type PublishedWorkflow,
+  publishedAt,
+} from "../model/commands/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
@@ -134,7 +139,7 @@ export async function handlePublish(
   group: PublishingGroup,
 ): Promise<PublishAnswer> {
   if (!group.leads) return "again";
-  const { nodeId, incarnation, commandLevel, labels, votersMax, workflows } = request;
+  const { nodeId, incarnation, commandLevel, labels, votersMax } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   // The node is not recorded as a member yet, or has been removed.
   if (member?.incarnation !== incarnation) return "again";
@@ -149,7 +154,7 @@ export async function handlePublish(
     });
   }
   if (haveWorkflowsChanged(request, group)) {
-    await group.proposeMember({ type: "MemberPublish", nodeId, incarnation, workflows });
+    await group.proposeMember(publishCommand(request, group));
   }
   return needsPublishing(request, group) ? "again" : "published";
 }
@@ -166,10 +171,17 @@ function hasMemberChanged(request: PublishRequest, member: Member, group: Member
   return !haveSameOptions(member, request) && levelOfAll(group.members().members) >= LEVELS.labels;
 }
 
-function haveWorkflowsChanged(
-  { nodeId, incarnation, workflows }: PublishRequest,
-  group: PublishingGroup,
-): boolean {
+/** Returns the command that publishes a member's workflows, as far as all members can store them. */
+export function publishCommand(
+  { nodeId, incarnation, workflows }: Pick<PublishRequest, "nodeId" | "incarnation" | "workflows">,
+  group: Pick<MemberGroup, "members">,
+): MemberPublish {
+  const level = levelOfAll(group.members().members);
+  return { type: "MemberPublish", nodeId, incarnation, workflows: publishedAt(level, workflows) };
+}
+
+function haveWorkflowsChanged(request: PublishRequest, group: PublishingGroup): boolean {
+  const { nodeId, incarnation, workflows } = publishCommand(request, group);
   const known = group.published(nodeId);
   if (known?.incarnation !== incarnation) return true;
   return JSON.stringify(known.workflows) !== JSON.stringify(workflows);

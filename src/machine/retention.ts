@@ -17,7 +17,7 @@
  * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
  * parts, and the run record stores where the next part starts.
  *
- * A run is started with its workflow's retention. If the leader's code has a longer one when the run is due, the run gets that instead of
+ * A run is started with its workflow's retention. If the deployed code has a longer one when the run is due, the run gets that instead of
  * being deleted. Doing it then covers every way in which a run starts or ends, and costs ordinary runs nothing.
  */
 
@@ -98,12 +98,13 @@ interface RetentionInput {
   readonly foreverRuns: number;
   readonly retention: Retention;
   readonly state: RowSource;
-  /** Returns the retention that the leader's code gives a run: null for the runtime's, undefined if it does not say. */
+  /** Returns the retention that the deployed code gives a run: null for the runtime's, undefined if it does not say. */
   readonly retentionOf?: ((run: RunRecord) => number | null | undefined) | undefined;
 }
 
 /** A run that the limit on the number of runs deletes before its time. Times are machine time, in ms. */
 export interface EarlyDeletion {
+  readonly workflowName: string;
   readonly closedAt: number;
   readonly expiresAt: number;
 }
@@ -253,16 +254,16 @@ export class RetentionPlan {
     const record = readValue(state, runKey({ workflowId, runNumber }), decodeRunRecord);
     // The scan may be older than reads by key.
     if (record === undefined || record.endSeq === null || record.closedAt === null) return null;
-    const { endSeq, firstSeq, runId, isPacked, flags, closedAt } = record;
+    const { endSeq, firstSeq, runId, isPacked, flags, closedAt, workflowName } = record;
     const ownMs = record.retentionMs ?? retention.ageMs;
     const raised = isWhole(record) ? retentionOf?.(record) : undefined;
     if (raised !== undefined && (raised ?? retention.ageMs) > ownMs) {
       this.#kept.push({ workflowId, runNumber, runId, retentionMs: raised ?? 0 });
       return null;
     }
-    const times = { closedAt, expiresAt: closedAt + ownMs };
+    const early = { workflowName, closedAt, expiresAt: closedAt + ownMs };
     const holdsRequests = (flags & RUN_FLAGS.holdsRequests) !== 0;
-    return { workflowId, runNumber, runId, endSeq, firstSeq, isPacked, holdsRequests, ...times };
+    return { workflowId, runNumber, runId, endSeq, firstSeq, isPacked, holdsRequests, ...early };
   }
 }
 

@@ -54,7 +54,7 @@ import {
 interface RetentionOptions {
   /** Time after a run ends, unless its workflow has its own `retention`. @defaultValue 7 d */
   age?: Duration | undefined;
-  /** Maximum number of ended runs across all workflows. The oldest are deleted first. @defaultValue 100,000 */
+  /** Maximum number of ended runs across all workflows. The oldest are deleted first, and those of workflows with their own `retention` last. @defaultValue 100,000 */
   runs?: number | undefined;
 }
 

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { NODES } from "./open.ts";
 
 const MINUTE = 60_000;
 const nodes = ["n1"];
@@ -65,6 +66,36 @@ test("the retention of a new version applies to the runs of one that has none", 
   await cluster.close();
 });
 
+test.each([
+  { leader: "lacks the workflow", workflows: [quick] },
+  { leader: "has the old code", workflows: [order()] },
+])(
+  "a retention that is raised on a follower holds if the leader $leader",
+  async ({ workflows }) => {
+    const cluster = await NodeCluster.open({
+      nodes: NODES,
+      seed: 1,
+      workflows: [order()],
+      retention: { ...retention, ageMs: 20_000 },
+    });
+    await cluster.wait(cluster.node("n1").startWorkflow("order", 0, { workflowId: "a" }));
+    await cluster.wait(cluster.node("n1").getRun("a").terminate());
+    for (const [nodeId, deployed] of [
+      ["n1", workflows],
+      ["n2", [order("45s")]],
+    ] as const) {
+      await cluster.stop(nodeId);
+      await cluster.wait(cluster.start(nodeId, { workflows: deployed }));
+      await cluster.waitForLeader();
+    }
+    await cluster.wait(cluster.node("n1").cluster.transfer({ to: "n1" }));
+    expect(await idsAfter(cluster, 0.5)).toEqual(["a"]);
+    expect(await cluster.waitForLeader()).toBe("n1");
+    expect(await idsAfter(cluster, 0.5)).toEqual([]);
+    await cluster.close();
+  },
+);
+
 test("a lowered retention does not shorten that of a run", async () => {
   const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [order("10m")], retention });
   await cluster.wait(cluster.node("n1").startWorkflow("order", 0, { workflowId: "a" }));
@@ -111,6 +142,30 @@ test("runs expire as they were started while a member has an older version", asy
   await cluster.close();
 });
 
+test("a member publishes no retention while another has an older version", async () => {
+  const workflows = [order("1h")];
+  const cluster = await NodeCluster.open({
+    nodes: NODES,
+    seed: 1,
+    workflows,
+    commandLevels: { ...OWN_COMMAND_LEVELS, known: 4 },
+  });
+  const published = () =>
+    cluster
+      .core("n1")
+      .group.published("n2")
+      ?.workflows.find(({ name }) => name === "order");
+  for (const nodeId of NODES) {
+    await cluster.advance(2000);
+    expect(published()).toEqual({ name: "order", versions: [1] });
+    await cluster.stop(nodeId);
+    await cluster.wait(cluster.start(nodeId, { workflows, commandLevels: OWN_COMMAND_LEVELS }));
+  }
+  await cluster.advance(2000);
+  expect(published()).toEqual({ name: "order", versions: [1], retentionMs: 60 * MINUTE });
+  await cluster.close();
+});
+
 test("runs that the limit deletes before their time are counted, with one warning", async () => {
   const limited = { ageMs: 10 * MINUTE, endedRunsMax: 2 };
   const cluster = await NodeCluster.open({
@@ -132,7 +187,9 @@ test("runs that the limit deletes before their time are counted, with one warnin
   expect(await idsAfter(cluster, 2)).toEqual(["c", "d"]);
   await run("e");
   expect(await idsAfter(cluster, 2)).toEqual(["d", "e"]);
-  expect(warnings()).toMatchObject([{ level: "warn", fields: { runsMax: 2 } }]);
+  expect(warnings()).toMatchObject([
+    { level: "warn", fields: { runsMax: 2, workflowName: "quick" } },
+  ]);
   expect(figures.deletedEarly).toBe(2);
   expect(figures.deletedAfterMs).toBeGreaterThanOrEqual(2 * MINUTE);
   expect(figures.deletedAfterMs).toBeLessThan(4 * MINUTE);

@@ -1,6 +1,7 @@
 /** The workflow versions that each member has published as runnable. */
 
 import { raftwork } from "../../gen/raftwork.js";
+import { LEVELS } from "../base/levels.ts";
 import { utf8Size } from "../base/names.ts";
 import { type Field, list, type MessageCodec, messageCodec } from "../wire/message-codec.ts";
 import { malformed, name, uint32, uint64 } from "../wire/wire.ts";
@@ -10,6 +11,8 @@ export interface PublishedWorkflow {
   readonly name: string;
   /** Ascending, each from 1 on. */
   readonly versions: readonly number[];
+  /** The retention of the newest version, in ms; absent if it has none. */
+  readonly retentionMs?: number;
 }
 
 /** The stored definitions of one member. */
@@ -41,6 +44,16 @@ export function isPublished(
   return found?.versions.includes(definition.version) === true;
 }
 
+/** Returns the workflows without the fields that members of this command level would not store. */
+export function publishedAt(
+  level: number,
+  workflows: readonly PublishedWorkflow[],
+): readonly PublishedWorkflow[] {
+  return level >= LEVELS.raisedRetention
+    ? workflows
+    : workflows.map((one) => ({ name: one.name, versions: one.versions }));
+}
+
 /** The table entry of a list of published workflows. */
 export const PUBLISHED_WORKFLOWS: Field<readonly PublishedWorkflow[]> = list(workflowFromWire);
 
@@ -55,6 +68,7 @@ function workflowFromWire(
   wire: raftwork.PublishedWorkflow.$Properties,
   field: string,
 ): PublishedWorkflow {
+  const retentionMs = uint64(wire.retentionMs, `${field}.retentionMs`);
   return {
     name: name(wire.name, `${field}.name`),
     versions: (wire.versions ?? []).map((version) => {
@@ -63,5 +77,6 @@ function workflowFromWire(
         ? malformed(`${field}.versions`, "a version of at least 1", "0")
         : checked;
     }),
+    ...(retentionMs > 0 && { retentionMs }),
   };
 }

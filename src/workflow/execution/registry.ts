@@ -148,10 +148,13 @@ export class Registry {
 
   /** Names and versions in ascending order, as published to the other members. */
   published(): readonly PublishedWorkflow[] {
-    this.#published ??= [...this.#byName.keys()].toSorted().map((name) => ({
-      name,
-      versions: [...(this.#byName.get(name)?.keys() ?? [])].toSorted((one, other) => one - other),
-    }));
+    this.#published ??= [...this.#byName.keys()].toSorted().map((name) => {
+      const versions = [...(this.#byName.get(name)?.keys() ?? [])].toSorted(
+        (one, other) => one - other,
+      );
+      const retentionMs = this.newest(name)?.retentionMs ?? 0;
+      return { name, versions, ...(retentionMs > 0 && { retentionMs }) };
+    });
     return this.#published;
   }
 

@@ -22,13 +22,16 @@ import type { Proposals } from "../leader/proposals.ts";
 export interface RetentionScanOptions {
   readonly state: StateReader;
   /** Returns the current state machine. */
-  readonly machine: () => Pick<Machine, "endedRuns" | "machineTime" | "foreverChanges">;
+  readonly machine: () => Pick<
+    Machine,
+    "endedRuns" | "machineTime" | "foreverChanges" | "members" | "published"
+  >;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
   /** The log clock in ms. The state machine's own clock does not advance while the log is idle. */
   readonly machineTimeNow: () => number;
   readonly retention: Retention;
-  readonly registry: Pick<Registry, "get" | "newest">;
+  readonly registry: Pick<Registry, "get" | "published">;
   readonly logger: Logger;
   /** The current term if this node leads and has applied all earlier entries; otherwise null. */
   readonly term: () => number | null;
@@ -145,7 +148,7 @@ export class RetentionScan {
       foreverRuns,
       retention,
       state,
-      retentionOf: proposals.knownLevel >= LEVELS.raisedRetention ? this.#retentionOf : undefined,
+      retentionOf: proposals.knownLevel >= LEVELS.raisedRetention ? this.#retentions() : undefined,
     });
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
       const rows: StateRow[] = [];
@@ -173,15 +176,22 @@ export class RetentionScan {
     });
   }
 
-  /** The retention of the newest version applies to one that has none, or is gone from the code: all versions share their ids. */
-  readonly #retentionOf = ({
-    workflowName,
-    workflowVersion,
-  }: RunRecord): number | null | undefined => {
-    const { registry } = this.#options;
-    const own = registry.get(workflowName, workflowVersion);
-    return own?.retentionMs ?? registry.newest(workflowName)?.retentionMs ?? own?.retentionMs;
-  };
+  /**
+   * Returns the retention that the deployed code gives each run. That of the newest version applies to one that has none, or is gone from
+   * the code, because all versions share their ids. The leader may lack the workflow, so the longest on any member counts.
+   */
+  #retentions(): (run: RunRecord) => number | null | undefined {
+    const { registry, machine, retention } = this.#options;
+    const { members } = machine().members();
+    const published = members.flatMap(({ nodeId }) => machine().published(nodeId)?.workflows ?? []);
+    const longest = new Map<string, number | null>();
+    for (const { name, retentionMs = null } of [...registry.published(), ...published]) {
+      const knownMs = longest.has(name) ? (longest.get(name) ?? retention.ageMs) : 0;
+      if ((retentionMs ?? retention.ageMs) > knownMs) longest.set(name, retentionMs);
+    }
+    return ({ workflowName, workflowVersion }) =>
+      registry.get(workflowName, workflowVersion)?.retentionMs ?? longest.get(workflowName);
+  }
 
   #reportEarly(runs: readonly EarlyDeletion[], machineTime: number): void {
     const { logger, scheduler, retention } = this.#options;
@@ -193,6 +203,7 @@ export class RetentionScan {
     this.#warnedAt = scheduler.now();
     logger.warn(
       {
+        workflowName: last.workflowName,
         ageMs: this.#lastEarly.ageMs,
         runsMax: retention.endedRunsMax,
         fix: "raise retention.runs",
