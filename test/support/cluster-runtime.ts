@@ -178,8 +178,7 @@ export class ClusterRuntime extends TestCluster {
     const { cluster } = this;
     await cluster.during(this.#reviving);
     if (this.#mode.kills && !this.#hasKilled) await this.#replaceLeader();
-    await this.#settled();
-    const wrong = await cluster.during(this.#disagreements());
+    const wrong = await this.#disagreementsAtOneIndex();
     const cores = NODES.map((nodeId) => cluster.nodes.core(nodeId));
     cluster.stopWatching();
     await cluster.during(Promise.all(cores.map((core) => core.close({ drainMs: 0 }))));
@@ -193,6 +192,19 @@ export class ClusterRuntime extends TestCluster {
       await work;
     } finally {
       if (this.cluster.nodes instanceof PostgresNodes) await this.cluster.nodes.disconnect();
+    }
+  }
+
+  /** A run that is still open may advance while the nodes are read, so a difference counts only if none has applied an entry meanwhile. */
+  async #disagreementsAtOneIndex(): Promise<string[]> {
+    const { cluster } = this;
+    const applied = () =>
+      NODES.map((nodeId) => cluster.nodes.core(nodeId).group.appliedIndex).join();
+    for (;;) {
+      await this.#settled();
+      const before = applied();
+      const wrong = await cluster.during(this.#disagreements());
+      if (wrong.length === 0 || applied() === before) return wrong;
     }
   }
 
