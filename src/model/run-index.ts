@@ -23,8 +23,18 @@ export type IndexedRun = RunKind & TimedRun;
 interface Block {
   readonly starts: number[];
   readonly ends: number[];
-  /** Earliest and latest end; null after a change. */
-  endSpan: readonly [number, number] | null;
+  /** Null after a change. */
+  span: Span | null;
+}
+
+/** The earliest and latest start and end in a block. */
+type Span = Readonly<Record<"first" | "last" | "firstEnd" | "lastEnd", number>>;
+
+/** The runs of one kind. */
+interface Part {
+  readonly kind: RunKind;
+  readonly blocks: Block[];
+  runs: number;
 }
 
 /** A block of this many runs is split. A query examines the runs of the blocks at its edges. */
@@ -32,7 +42,7 @@ const BLOCK_RUNS_MAX = 256;
 
 /** The index of one state. */
 export class RunIndex {
-  readonly #kinds = new Map<string, { readonly kind: RunKind; readonly blocks: Block[] }>();
+  readonly #kinds = new Map<string, Part>();
   /** Changes since the stored runs were read; null once they are all loaded. */
   #pending: (readonly [IndexedRun, 1 | -1])[] | null = [];
 
@@ -61,13 +71,15 @@ export class RunIndex {
   /** Counts the runs of each kind that match by workflow, version, status, start and period. Kinds without any are omitted. */
   count(conditions: RunConditions, visitor?: RunVisitor): [RunKind, number][] {
     const { startedFrom, startedBefore, from, to } = boundsOf(conditions);
+    const parts = this.#matching(conditions);
+    const isUnbounded = startedFrom === 0 && from === 0 && Math.min(startedBefore, to) === Infinity;
+    if (isUnbounded && visitor === undefined) return parts.map(({ kind, runs }) => [kind, runs]);
     const counts: [RunKind, number][] = [];
-    for (const { kind, blocks } of this.#matching(conditions)) {
+    for (const { kind, blocks } of parts) {
       let runs = 0;
       for (const block of blocks) {
         const { starts, ends } = block;
-        const [first, last] = [starts[0] ?? 0, starts.at(-1) ?? 0];
-        const [firstEnd, lastEnd] = endSpanOf(block);
+        const { first, last, firstEnd, lastEnd } = spanOf(block);
         if (last < startedFrom || first >= startedBefore || lastEnd < from || firstEnd >= to)
           continue;
         const isInside =
@@ -81,7 +93,8 @@ export class RunIndex {
           continue;
         }
         for (let at = 0; at < ends.length; at += 1) {
-          const [start, end] = [starts[at] ?? 0, ends[at] ?? 0];
+          const start = starts[at] ?? 0;
+          const end = ends[at] ?? 0;
           if (start < startedFrom || start >= startedBefore || end < from || end >= to) continue;
           runs += 1;
           visitor?.add(timed(kind, start, end));
@@ -99,7 +112,7 @@ export class RunIndex {
       const found: number[] = [];
       for (let at = blockAt(blocks, startedBefore, 0); at >= 0 && found.length < limit; at -= 1) {
         const block = blocks[at] as Block;
-        const [firstEnd, lastEnd] = endSpanOf(block);
+        const { firstEnd, lastEnd } = spanOf(block);
         if (lastEnd < from || firstEnd >= to) continue;
         for (let run = block.ends.length - 1; run >= 0 && found.length < limit; run -= 1) {
           const [start, end] = [block.starts[run] ?? 0, block.ends[run] ?? 0];
@@ -113,7 +126,7 @@ export class RunIndex {
     return [...new Set(all)].sort((one, other) => other - one).slice(0, limit);
   }
 
-  #matching(conditions: RunConditions): { readonly kind: RunKind; readonly blocks: Block[] }[] {
+  #matching(conditions: RunConditions): Part[] {
     invariant(this.isLoaded, "the run index is read before it is loaded");
     return [...this.#kinds.values()].filter(
       ({ kind }) =>
@@ -128,16 +141,19 @@ export class RunIndex {
     const { workflowName, workflowVersion, status, startedAt: start } = run;
     const end = run.closedAt ?? start;
     const key = `${status} ${workflowVersion} ${workflowName}`;
-    let blocks = this.#kinds.get(key)?.blocks;
-    if (blocks === undefined) {
-      blocks = [{ starts: [], ends: [], endSpan: null }];
-      this.#kinds.set(key, { kind: { workflowName, workflowVersion, status }, blocks });
+    let part = this.#kinds.get(key);
+    if (part === undefined) {
+      const kind = { workflowName, workflowVersion, status };
+      part = { kind, blocks: [{ starts: [], ends: [], span: null }], runs: 0 };
+      this.#kinds.set(key, part);
     }
+    part.runs += change;
+    const { blocks } = part;
     const position = blockAt(blocks, start, end);
     const block = blocks[position] as Block;
     const { starts, ends } = block;
     const at = firstWhere(starts.length, (one) => !isBefore(block, one, start, end));
-    block.endSpan = null;
+    block.span = null;
     if (change === -1) {
       invariant(starts[at] === start && ends[at] === end, "a removed run is not in the run index");
       starts.splice(at, 1);
@@ -153,7 +169,7 @@ export class RunIndex {
     const half = (first: number): Block => ({
       starts: starts.slice(first, first + BLOCK_RUNS_MAX / 2),
       ends: ends.slice(first, first + BLOCK_RUNS_MAX / 2),
-      endSpan: null,
+      span: null,
     });
     blocks.splice(position, 1, half(0), half(BLOCK_RUNS_MAX / 2));
   }
@@ -168,8 +184,14 @@ function timed({ status }: { status: RunStatusName }, startedAt: number, end: nu
   return { status, startedAt, closedAt: status === "running" ? null : end };
 }
 
-function endSpanOf(block: Block): readonly [number, number] {
-  return (block.endSpan ??= [Math.min(...block.ends), Math.max(...block.ends)]);
+function spanOf(block: Block): Span {
+  const { starts, ends } = block;
+  return (block.span ??= {
+    first: starts[0] ?? 0,
+    last: starts.at(-1) ?? 0,
+    firstEnd: Math.min(...ends),
+    lastEnd: Math.max(...ends),
+  });
 }
 
 /** Returns the first block that has a run at or after these times, or else the last block. */
