@@ -15,8 +15,7 @@ import {
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import { IntervalTimer } from "./interval-timer.ts";
-import type { PublishingGroup } from "./publishing.ts";
-import { publishCommand } from "./publishing.ts";
+import { type PublishingGroup, publishCommand } from "./publishing.ts";
 import type { Leadership } from "./transfer.ts";
 
 /** The part of the group that the watch uses. */

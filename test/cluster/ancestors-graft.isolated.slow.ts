@@ -191,7 +191,7 @@ test("a node is ready once it has all committed entries, and not while it knows 
   vi.setSystemTime(Date.now() + 60_000);
   const { ready, checks } = await at.wait(health.check());
   expect([ready, checks.node.ok, checks.leader.ok]).toEqual([false, true, false]);
-  expect(checks.leader.say).toMatch(/n2, n3|n3, n2/);
+  expect(checks.leader.say).toContain("n2, n3");
   await at.wait(Promise.all(["n2", "n3"].map((nodeId) => at.start(nodeId))));
   await at.until(() => at.node("n1").cluster.info().leaderNodeId !== null);
   expect(await at.wait(health.check())).toMatchObject({ ready: true });

@@ -143,7 +143,10 @@ export class Health {
       ({ role, isConnected }) => role === "voter" && !isConnected,
     );
     if (unresponsive.length === 0) return "No leader is known: an election is in progress";
-    const names = unresponsive.map(({ nodeId }) => nodeId).join(", ");
+    const names = unresponsive
+      .map(({ nodeId }) => nodeId)
+      .toSorted()
+      .join(", ");
     const state = hasMajority(members) ? "No leader is known" : "This node cannot reach a quorum";
     return `${state}: these nodes are not responding: ${names}. Start them, or repair the network`;
   }
