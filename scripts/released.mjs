@@ -1,5 +1,5 @@
 /**
- * Builds a released commit from git into a cache outside the checkout, and prints the path of the built package.
+ * Builds a released commit from git into a cache outside the checkout, and prints the path of the built package. It may lack its types.
  *
  *   node scripts/released.mjs 39a055e
  *
@@ -9,6 +9,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -25,6 +26,12 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "raftwork/released");
 /** Development dependencies that only lint or test. Their versions have no effect on a build. */
 const NOT_FOR_BUILDS = /^(@biomejs\/|oxlint|vitest$|fast-check$|playwright-core$|axe-core$)/;
+/** The steps of a release's build.mjs, except for the declarations, which take most of its time and which no test reads. */
+const BUILD_WITHOUT_TYPES = `
+  import { bundle } from "./scripts/bundle.mjs";
+  import { page } from "./scripts/page.mjs";
+  await import("./scripts/gen.mjs");
+  await Promise.all([bundle(process.cwd()), page(process.cwd())]);`;
 
 function fail(message) {
   process.stderr.write(`released: ${message}\n`);
@@ -64,6 +71,17 @@ function canShareModules(hash) {
   });
 }
 
+/** Returns the arguments of the process that builds the sources in `directory`. */
+function buildArguments(directory) {
+  const script = readFileSync(join(directory, "scripts/build.mjs"), "utf8");
+  // Releases through eb20337d also build dist/, which tests load.
+  if (!script.includes('import("./gen.mjs")')) return ["scripts/build.mjs"];
+  // The release's generator keeps these files only if their stamp is that of its own inputs.
+  const generated = join(root, "src/gen");
+  if (existsSync(generated)) cpSync(generated, join(directory, "src/gen"), { recursive: true });
+  return ["--input-type=module", "--eval", BUILD_WITHOUT_TYPES];
+}
+
 function build(hash, { target, sharesModules }) {
   mkdirSync(cache, { recursive: true });
   const partial = mkdtempSync(`${target}.partial-`);
@@ -77,7 +95,7 @@ function build(hash, { target, sharesModules }) {
     rmSync(archive);
     if (sharesModules) symlinkSync(join(root, "node_modules"), join(partial, "node_modules"));
     else run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
-    run(process.execPath, "scripts/build.mjs");
+    run(process.execPath, ...buildArguments(partial));
     renameSync(partial, target);
   } catch (error) {
     // The rename fails if a concurrent build has finished first; its result is as good.
