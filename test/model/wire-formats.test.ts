@@ -152,6 +152,8 @@ describe("commands", () => {
     expect(found).toEqual([...COMMAND_LEVELS.keys()].toSorted((one, other) => one - other));
     const fields = [...FIELD_LEVELS.values()].flatMap((levels) => [...levels.values()]);
     const known = new Set([...COMMAND_LEVELS.values(), ...fields, ...Object.values(LEVELS)]);
+    // This version's level may have no command yet.
+    known.add(COMMAND_LEVEL);
     // No gaps: a level implies support for all lower ones.
     expect([...known]).toEqual(Array.from({ length: COMMAND_LEVEL }, (_, at) => at + 1));
   });

@@ -2,8 +2,8 @@
  * Command levels let members of different versions work together. Each member advertises the highest level that it supports, and a leader
  * proposes only commands that all members support, so a rolling upgrade stops no old node.
  *
- * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. When you add
- * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
+ * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. A new
+ * command, or a new field that changes what apply does, gets the level `COMMAND_LEVEL`, which is raised by 1 after each release.
  */
 
 import { LEVELS } from "../base/levels.ts";
@@ -162,12 +162,8 @@ export interface CommandLevels {
   readonly byField: ReadonlyMap<number, ReadonlyMap<number, number>>;
 }
 
-/** Highest level that this version supports; members publish it. */
-export const COMMAND_LEVEL: number = Math.max(
-  ...Object.values(LEVELS),
-  ...COMMAND_LEVELS.values(),
-  ...[...FIELD_LEVELS.values()].flatMap((fields) => [...fields.values()]),
-);
+/** Highest level that this version supports; members publish it. Each release has a level of its own, even if it adds no command. */
+export const COMMAND_LEVEL: number = 6;
 
 const PAYLOAD_MARKS = [METADATA_KEY, TYPE_KEY, ON_FAILURE_KEY].map((key) => `"${key}":`);
 
