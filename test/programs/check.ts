@@ -1,18 +1,18 @@
 /** Runs and judges programs, and turns a failing one into a short report. */
 import { runProgram } from "./driver.ts";
 import { runEntity } from "./entity-driver.ts";
-import { judgeEntity } from "./entity-oracle.ts";
+import { type Exemption as EntityExemption, judgeEntity } from "./entity-oracle.ts";
 import { type Entity, entityOf } from "./entity-program.ts";
 import { smaller, programOf as treeOf } from "./grammar.ts";
 import { type EndedRun, type Ledger, runName, type Violation } from "./ledger.ts";
-import { judge } from "./oracle.ts";
+import { judge, type Exemption as TreeExemption } from "./oracle.ts";
 import { print, type Program as Tree } from "./program.ts";
 
 export type Program = Tree | Entity;
 
 export interface Verdict {
   readonly violations: Violation[];
-  readonly exemptions: ReadonlySet<string>;
+  readonly exemptions: ReadonlySet<EntityExemption | TreeExemption>;
 }
 
 /** The program of a seed. Every third is an entity. */

@@ -288,9 +288,13 @@ class EntityDriver {
     if (source === undefined) return;
     ledger.isMended = true;
     const run = this.#runtime.getRun(ROOT_ID, { runNumber: source.runNumber });
-    const refusals = ["ERR_FORK_REFUSED", "ERR_WORKFLOW_ALREADY_STARTED"];
-    const fork = await this.#unless(refusals, run.fork());
-    if (fork === undefined) return void (ledger.refusedForks += 1);
+    const fork = await run.fork().catch((error: unknown) => {
+      if (isOneOf(error, ["ERR_FORK_REFUSED"])) ledger.refusedForks += 1;
+      else if (isOneOf(error, ["ERR_WORKFLOW_ALREADY_STARTED"])) ledger.lateForks += 1;
+      else throw error;
+      ledger.write(String(error));
+    });
+    if (fork === undefined) return;
     ledger.write(`${runName(source)} is forked`);
     if (!deletesSource) return;
     this.#deleted.push(await this.#read(source.runNumber));

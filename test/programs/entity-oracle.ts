@@ -14,7 +14,7 @@ export const ENTITY_EXEMPTIONS = [
   "the message that started a run kept its id",
   "an update found no handler",
 ] as const;
-type Exemption = (typeof ENTITY_EXEMPTIONS)[number];
+export type Exemption = (typeof ENTITY_EXEMPTIONS)[number];
 
 /** A step that starts this long after a cancellation was not on its way when that arrived. */
 const CANCEL_MS = 100;
@@ -29,7 +29,7 @@ const SENDER_ERRORS = new Set([
 export function judgeEntity(
   entity: Entity,
   ledger: EntityLedger,
-): { violations: Violation[]; exemptions: ReadonlySet<string> } {
+): { violations: Violation[]; exemptions: ReadonlySet<Exemption> } {
   const oracle = new EntityOracle(entity, ledger);
   // Without runs the driver has given up, and has said why.
   if (ledger.rest !== null && ledger.runs.length > 0) oracle.judge(ledger.rest);

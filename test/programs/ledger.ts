@@ -140,6 +140,8 @@ export class Ledger {
   /** The forks that were asked for, with their virtual times. */
   readonly forks: { readonly atMs: number; readonly resumesChildren: boolean }[] = [];
   refusedForks = 0;
+  /** Forks that were not made because a later run of the workflow id was running. */
+  lateForks = 0;
   /** Names of the forks that were blocked because a kept result was not their call's. */
   readonly blockedForks = new Set<string>();
   readonly mixUps: MixUp[] = [];

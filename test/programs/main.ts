@@ -1,7 +1,7 @@
-/** `npm run sim:programs`: runs the programs of a range of seeds, or the one in `PROGRAM`. Exit code 1 after a violation. */
+/** `npm run sim:programs`: runs the programs of a range of seeds, or the one in `PROGRAM`. Exit code 1 after a violation, or a share above its bound. */
 import { parseArgs } from "node:util";
 import { type Program, programOf, report, runAndJudge, shrink, violationsOf } from "./check.ts";
-import { Tally } from "./tally.ts";
+import { escapesOf, Tally } from "./tally.ts";
 
 const { values } = parseArgs({
   options: {
@@ -33,7 +33,7 @@ async function runSeeds(): Promise<boolean> {
   for (; seed < from + count && performance.now() < endMs; seed += 1) {
     const program = programOf(seed);
     const [ledger, verdict] = await runAndJudge(program, nodes);
-    tally.add(seed, ledger, verdict);
+    tally.add(seed, escapesOf(ledger, verdict));
     for (const { check, seen } of verdict.violations) {
       if (!check.includes(values.only)) continue;
       failed.set(check, [...(failed.get(check) ?? []), seed]);
@@ -46,11 +46,13 @@ async function runSeeds(): Promise<boolean> {
   console.log(tally.toString());
   for (const [check, seeds] of failed)
     console.log(`${seeds.length} × ${check}: seeds ${seeds.slice(0, 12).join(" ")}`);
+  const excesses = tally.excesses("new");
+  for (const excess of excesses) console.error(`above its bound: ${excess}`);
   const violating = new Set([...failed.values()].flat()).size;
   console.log(
     `${seed - from} seeds from ${from}, ${violating} with a violation, ${Math.round(performance.now() / 1000)} s`,
   );
-  return violating === 0;
+  return violating === 0 && excesses.length === 0;
 }
 
 async function runOne(program: Program): Promise<boolean> {

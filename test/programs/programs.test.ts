@@ -1,16 +1,46 @@
 // Goal: features stay right when they meet. Method: generated programs run on virtual time, and an oracle judges the ledger of their
 // effects. `npm run sim:programs -- --seed N` shrinks a failing one. `.ci/run --full programs` tries new seeds.
 import { expect, test } from "vitest";
-import { cases, IS_SLOW, range, some } from "../support/suite.ts";
-import { programOf, violationsOf } from "./check.ts";
+import { IS_SLOW, range, slowTest, some } from "../support/suite.ts";
+import { programOf, runAndJudge, violationsOf } from "./check.ts";
+import type { Violation } from "./ledger.ts";
+import { type Escape, escapesOf, Tally } from "./tally.ts";
 
-// The first 200 include the seeds that catch the planted bugs.
-const ON_ONE_NODE = range(cases(200)).map((seed) => [seed, 1] as const);
-const ON_THREE = IS_SLOW ? some(range(36, 1001), 12).map((seed) => [seed, 3] as const) : [];
+interface Outcome {
+  readonly violations: readonly Violation[];
+  readonly escapes: readonly Escape[];
+}
 
-test.each([...ON_ONE_NODE, ...ON_THREE])(
-  "a generated program keeps the rules (--seed %d --nodes %d)",
-  async (seed, nodes) => {
-    expect(await violationsOf(programOf(seed), nodes)).toEqual([]);
+const ON_ONE_NODE = range(IS_SLOW ? 200 : 5);
+const ON_THREE = IS_SLOW ? some(range(36, 1001), 12) : [];
+
+const outcomes = new Map<number, Promise<Outcome>>();
+
+/** Runs the program on one node, unless another test has. So each test also passes alone. */
+function outcomeOf(seed: number): Promise<Outcome> {
+  const outcome =
+    outcomes.get(seed) ??
+    runAndJudge(programOf(seed), 1).then(([ledger, verdict]) => ({
+      violations: verdict.violations,
+      escapes: escapesOf(ledger, verdict),
+    }));
+  outcomes.set(seed, outcome);
+  return outcome;
+}
+
+test.each(ON_ONE_NODE)(
+  "a generated program keeps the rules (--seed %d --nodes 1)",
+  async (seed) => {
+    expect((await outcomeOf(seed)).violations).toEqual([]);
   },
 );
+
+test.each(ON_THREE)("a generated program keeps the rules (--seed %d --nodes 3)", async (seed) => {
+  expect(await violationsOf(programOf(seed), 3)).toEqual([]);
+});
+
+slowTest("few programs need an exemption, or have a fork that is refused or blocked", async () => {
+  const tally = new Tally();
+  for (const seed of ON_ONE_NODE) tally.add(seed, (await outcomeOf(seed)).escapes);
+  expect(tally.excesses("fixed")).toEqual([]);
+});

@@ -1,63 +1,116 @@
-/** Counts what a series of programs was allowed: exemptions, and forks that were refused or blocked. */
+/**
+ * Counts the programs of a series that escaped a check, and bounds their shares. An engine that refuses every fork violates no check, nor
+ * does one whose every fault has an exemption.
+ *
+ * It counts programs, not forks: programs are independent of each other, and the forks of one program are not.
+ */
 import type { Verdict } from "./check.ts";
-import { ENTITY_EXEMPTIONS } from "./entity-oracle.ts";
+import type { Exemption as EntityExemption } from "./entity-oracle.ts";
 import type { Ledger } from "./ledger.ts";
 import { hasRepeatedName } from "./mix-ups.ts";
-import { EXEMPTIONS as TREE_EXEMPTIONS } from "./oracle.ts";
+import type { Exemption as TreeExemption } from "./oracle.ts";
 
-const EXEMPTIONS = [...TREE_EXEMPTIONS, ...ENTITY_EXEMPTIONS];
+/** The largest share of all programs that may need each exemption, in percent. */
+const EXEMPTION_PERCENT_MAX: Readonly<Record<TreeExemption | EntityExemption, number>> = {
+  "clean-up was cut short": 3,
+  "the outcome of a step is unknown": 2.5,
+  "a result arrived after its run was cut": 0.5,
+  "a compensation failed": 1.5,
+  "an added compensation may have undone a step of unknown outcome": 0.5,
+  "an added compensation of a failed step was taken for that of another": 1,
+  "a fork warned that it had not reached the step": 0.5,
+  "new code skipped the call that had failed": 0.5,
+  "a child started over": 1.5,
+  "the user chose to repeat": 4.5,
+  "no history tells two calls apart": 0.5,
+  "a fork was blocked only after a wrong result": 1,
+  "an awaited marker let a sibling get ahead": 0.5,
+  "a handler was cut short": 17,
+  "a message came after the function's return": 6.5,
+  "the message that started a run kept its id": 0.5,
+  "an update found no handler": 1,
+};
+
+/** The largest share of the programs that ask for a fork in which one may be stopped, in percent. */
+const FORK_PERCENT_MAX = {
+  "a fork was refused": 7,
+  "a fork was refused without a repeated name": 6,
+  "a fork was blocked": 14,
+  "a fork was blocked without a repeated name": 1,
+  "a fork found a later run in progress": 10,
+} as const;
+
+const NO_FORK = "no fork was asked for";
+const PERCENT_MAX = { ...EXEMPTION_PERCENT_MAX, [NO_FORK]: 58, ...FORK_PERCENT_MAX } as const;
+
+/** A way in which a program escapes a check. */
+export type Escape = keyof typeof PERCENT_MAX;
+
+const ESCAPES = Object.keys(PERCENT_MAX) as Escape[];
+/** The largest probability that new seeds exceed one bound and its margin, if the true share is within the bound. */
+const FALSE_ALARM_MAX = 1e-4;
 const SEEDS_SHOWN = 6;
-const FORKS = [
-  "refused",
-  "refused without a repeated name",
-  "blocked",
-  "blocked without a repeated name",
-] as const;
+
+export function escapesOf(ledger: Ledger, { exemptions }: Verdict): Escape[] {
+  const escapes: Escape[] = [...exemptions];
+  const { refusedForks, lateForks, blockedForks, runs } = ledger;
+  const isForked = runs.some(({ forkedFrom }) => forkedFrom !== null);
+  if (!isForked && refusedForks + lateForks + blockedForks.size === 0) escapes.push(NO_FORK);
+  if (lateForks > 0) escapes.push("a fork found a later run in progress");
+  const stopped = [
+    ["a fork was refused", refusedForks],
+    ["a fork was blocked", blockedForks.size],
+  ] as const;
+  for (const [how, count] of stopped) {
+    if (count === 0) continue;
+    escapes.push(how);
+    if (!hasRepeatedName(ledger)) escapes.push(`${how} without a repeated name`);
+  }
+  return escapes;
+}
 
 export class Tally {
-  #programs = 0;
-  #excused = 0;
-  #forksAsked = 0;
-  #forksMade = 0;
-  /** The seed of each case. */
-  readonly #seeds = new Map<string, number[]>([...EXEMPTIONS, ...FORKS].map((name) => [name, []]));
+  readonly #programs: { readonly seed: number; readonly escapes: readonly Escape[] }[] = [];
 
-  add(seed: number, ledger: Ledger, { exemptions }: Verdict): void {
-    this.#programs += 1;
-    if (exemptions.size > 0) this.#excused += 1;
-    for (const exemption of exemptions) this.#note(exemption, seed, 1);
-    // Resumed children are forks too.
-    const made = ledger.runs.filter(({ forkedFrom }) => forkedFrom !== null).length;
-    this.#forksMade += made;
-    this.#forksAsked += made + ledger.refusedForks;
-    const stopped = { refused: ledger.refusedForks, blocked: ledger.blockedForks.size };
-    for (const [how, count] of Object.entries(stopped)) {
-      this.#note(how, seed, count);
-      if (!hasRepeatedName(ledger)) this.#note(`${how} without a repeated name`, seed, count);
-    }
+  add(seed: number, escapes: readonly Escape[]): void {
+    this.#programs.push({ seed, escapes });
+  }
+
+  /** Returns a line for each share above its bound. Fixed seeds get no margin; new ones get one for chance, which shrinks as they add up. */
+  excesses(seeds: "fixed" | "new"): string[] {
+    return ESCAPES.filter((name) => {
+      const { count, total } = this.#shareOf(name);
+      if (100 * count <= PERCENT_MAX[name] * total) return false;
+      return seeds === "fixed" || chanceOf(count, total, PERCENT_MAX[name] / 100) < FALSE_ALARM_MAX;
+    }).map((name) => this.#line(name).trim());
   }
 
   toString(): string {
-    return [
-      `${this.#excused} of ${this.#programs} programs (${percent(this.#excused, this.#programs)}) used an exemption:`,
-      ...EXEMPTIONS.map((name) => this.#line(name, this.#programs)),
-      `${this.#forksMade} of ${this.#forksAsked} forks were made:`,
-      ...FORKS.map((name) => this.#line(name, this.#forksAsked)),
-    ].join("\n");
+    return ESCAPES.map((name) => this.#line(name)).join("\n");
   }
 
-  #note(name: string, seed: number, count: number): void {
-    for (let left = count; left > 0; left -= 1) this.#seeds.get(name)?.push(seed);
+  #shareOf(name: Escape): { count: number; total: number; seeds: number[] } {
+    const all = this.#programs.filter(
+      ({ escapes }) => !(name in FORK_PERCENT_MAX && escapes.includes(NO_FORK)),
+    );
+    const seeds = all.filter(({ escapes }) => escapes.includes(name)).map(({ seed }) => seed);
+    return { count: seeds.length, total: all.length, seeds };
   }
 
-  #line(name: string, total: number): string {
-    const seeds = this.#seeds.get(name) ?? [];
-    const examples = [...new Set(seeds)].slice(0, SEEDS_SHOWN).join(" ");
-    const share = percent(seeds.length, total).padStart(7);
-    return `${String(seeds.length).padStart(6)} ${share}  ${name}${examples && `: seeds ${examples}`}`;
+  #line(name: Escape): string {
+    const { count, total, seeds } = this.#shareOf(name);
+    const percent = ((100 * count) / Math.max(total, 1)).toFixed(1);
+    const share = `${count} of ${total} programs (${percent} %, bound ${PERCENT_MAX[name]} %)`;
+    const examples = count === 0 ? "" : `: seeds ${seeds.slice(0, SEEDS_SHOWN).join(" ")}`;
+    return `${share.padStart(48)}  ${name}${examples}`;
   }
 }
 
-function percent(part: number, total: number): string {
-  return `${((100 * part) / Math.max(total, 1)).toFixed(1)} %`;
+/** Chernoff's upper bound of the probability of `count` or more cases in `total` trials. Requires `count / total > probability`. */
+function chanceOf(count: number, total: number, probability: number): number {
+  const term = (seen: number, expected: number): number =>
+    seen === 0 ? 0 : seen * Math.log(expected / seen);
+  return Math.exp(
+    term(count, total * probability) + term(total - count, total * (1 - probability)),
+  );
 }
