@@ -100,7 +100,8 @@ async function replay(
     ({ mismatches }) => JSON.stringify(mismatches.find(({ key }) => !key.startsWith("patch:"))),
     String,
   );
-  if (problem !== undefined) ledger.violated("the history replays", `${runName(run)}: ${problem}`);
+  if (problem !== undefined)
+    ledger.violated("the history replays", `${runName(run)}: ${problem}`, run);
 }
 
 function isMismatch(error: unknown): boolean {
@@ -148,7 +149,8 @@ class Driver {
         }
         // The old code cannot follow a run into the new branch.
         if (name === "runBlocked" && world.isDeploying && this.#old.size > 0) return;
-        this.#ledger.violated("the history replays", `${name}: ${seen}`);
+        const run = "workflowId" in event ? event : undefined;
+        this.#ledger.violated("the history replays", `${name}: ${seen}`, run);
       });
     }
   }

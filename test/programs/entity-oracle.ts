@@ -8,13 +8,11 @@ import type { Entity } from "./entity-program.ts";
 import { type EndedRun, runName, type Violation } from "./ledger.ts";
 
 /** The cases in which the guide lets an accepted message go without its effect. */
-export const ENTITY_EXEMPTIONS = [
-  "a handler was cut short",
-  "a message came after the function's return",
-  "the message that started a run kept its id",
-  "an update found no handler",
-] as const;
-export type Exemption = (typeof ENTITY_EXEMPTIONS)[number];
+export type Exemption =
+  | "a handler was cut short"
+  | "a message came after the function's return"
+  | "the message that started a run kept its id"
+  | "an update found no handler";
 
 /** A step that starts this long after a cancellation was not on its way when that arrived. */
 const CANCEL_MS = 100;
@@ -54,10 +52,24 @@ function isCutShort(run: EndedRun): boolean {
   return status !== "running" && status !== "continuedAsNew";
 }
 
+/** True if the end of this run hit a cancelled update. That of a fork which has only copied it does not, unless the fork is cancelled. */
+function hasCutShort(run: EndedRun, id: string): boolean {
+  const isCopied = indexIn(run, id) < run.history.findLastIndex(({ type }) => type === "Resume");
+  return isCutShort(run) && (!isCopied || cancelOf(run) !== undefined);
+}
+
 /** True if the message arrived after a signal that lets the function return. */
 function isAfterFinish(run: EndedRun, id: string): boolean {
   const before = { ...run, history: run.history.slice(0, Math.max(indexIn(run, id), 0)) };
   return indexIn(before, "finish") >= 0;
+}
+
+/** True if the run should need attention because of this unhandled message, and does not. */
+function isOverlooked(run: EndedRun, id: string): boolean {
+  if (run.status !== "failed" && run.status !== "timedOut") return false;
+  if (run.dismissal !== undefined || run.forkedTo !== null) return false;
+  const isListed = run.unhandledMessages.some(({ index }) => index === indexIn(run, id));
+  return run.needsLook === null || !isListed;
 }
 
 class EntityOracle {
@@ -116,45 +128,48 @@ class EntityOracle {
     // A fork has the event of a cancelled update, but drops it.
     const isDropped =
       sent.errors.has("ERR_CANCELLED") && (holders.at(-1)?.forkedFrom ?? null) !== null;
-    const run = (isDropped ? holders.findLast(isCutShort) : undefined) ?? holders.at(-1);
-    const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND") && sent.bookings.size === 0;
-    if (isTurnedAway && this.#mayLackHandler(holders))
-      return void this.exemptions.add("an update found no handler");
-    const isRefusedFirst =
-      sent.errors.has("ERR_HANDLER_NOT_FOUND") && holders.every((one) => indexIn(one, id) === 1);
+    const run =
+      (isDropped ? holders.findLast((one) => hasCutShort(one, id)) : undefined) ?? holders.at(-1);
+    const isTurnedAway = sent.errors.has("ERR_HANDLER_NOT_FOUND");
+    const foundNoHandler = (): boolean =>
+      this.#excuses(
+        "an update found no handler",
+        isTurnedAway && sent.bookings.size === 0 && this.#mayLackHandler(holders),
+      );
+    const checkFree = (hasStartedRun: boolean): void => {
+      if (sent.bookings.size > 0 || foundNoHandler()) return;
+      if (!this.#excuses("the message that started a run kept its id", hasStartedRun))
+        ledger.violated("the id of an unhandled message is free", id);
+    };
+    const isRefusedFirst = isTurnedAway && holders.every((one) => indexIn(one, id) === 1);
     // No run had accepted it, or only with its start and without a handler, so its repetition is its first acceptance.
-    if (run === undefined || isRefusedFirst) return this.#checkFree(sent);
+    if (run === undefined || isRefusedFirst) return checkFree(false);
     const where = `${id} in ${runName(run)}, ${run.status}`;
     // Only the replay of a terminated run shows a call that a crash came before. The engine cannot tell it from one that has acted.
     if (rest.called.has(id) || (run.status === "terminated" && sent.calledIn.has(run.runNumber))) {
-      if (isCutShort(run) || cancelOf(run) !== undefined)
-        this.exemptions.add("a handler was cut short");
-      else if (!sent.hasFailed) ledger.violated("a handler finishes", where);
+      const isCut = isCutShort(run) || cancelOf(run) !== undefined;
+      if (!sent.hasFailed && !this.#excuses("a handler was cut short", isCut))
+        ledger.violated("a handler finishes", where);
     } else if (isCutShort(run)) {
-      this.#checkAttention(id, run);
-      if (holders.some((one) => sent.wasSentWithStart && indexIn(one, id) === 1))
-        this.exemptions.add("the message that started a run kept its id");
-      else this.#checkFree(sent);
-    } else if (run.status === "completed" && isAfterFinish(run, id)) {
-      this.exemptions.add("a message came after the function's return");
-    } else ledger.violated("an accepted message is handled", where);
+      if (isOverlooked(run, id) && !foundNoHandler())
+        ledger.violated("an unhandled message needs attention", `${id} in ${runName(run)}`);
+      checkFree(holders.some((one) => sent.wasSentWithStart && indexIn(one, id) === 1));
+    } else if (!foundNoHandler()) {
+      const isLate = run.status === "completed" && isAfterFinish(run, id);
+      if (!this.#excuses("a message came after the function's return", isLate))
+        ledger.violated("an accepted message is handled", where);
+    }
+  }
+
+  /** Returns `applies`, and counts the exemption if it does. Called last, for one message and one check that would fail. */
+  #excuses(exemption: Exemption, applies: boolean): boolean {
+    if (applies) this.exemptions.add(exemption);
+    return applies;
   }
 
   /** A run lacks the handler between two scopes, and when it is cancelled or returns before it has registered it. */
   #mayLackHandler(holders: readonly EndedRun[]): boolean {
     return this.#entity.place !== undefined || holders.some(isCutShort);
-  }
-
-  #checkAttention(id: string, run: EndedRun): void {
-    if (run.status !== "failed" && run.status !== "timedOut") return;
-    if (run.dismissal !== undefined || run.forkedTo !== null) return;
-    const isListed = run.unhandledMessages.some(({ index }) => index === indexIn(run, id));
-    if (run.needsLook === null || !isListed)
-      this.#ledger.violated("an unhandled message needs attention", `${id} in ${runName(run)}`);
-  }
-
-  #checkFree({ id, bookings }: Sent): void {
-    if (bookings.size === 0) this.#ledger.violated("the id of an unhandled message is free", id);
   }
 
   #checkQuery({ after, runNumber, seen }: Query): void {

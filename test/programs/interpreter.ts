@@ -493,7 +493,7 @@ export class Interpreter {
     frame.seen.hasMarker ||= !this.#isNewCode;
     const isNew = this.#isNewCode && (block.awaits ? await ctx.patched(name) : ctx.isPatched(name));
     if (block.awaits && !isNew && undecided.some(({ isSettled }) => isSettled))
-      this.#world.ledger.hasOvertakenMarker = true;
+      this.#world.ledger.overtakenMarkers.add(ctx.workflowId);
     // Nothing that the old code did after this point is in the history.
     if (isNew) frame.notes.past.clear();
     const path = `${frame.path}/${name}.${isNew ? "new" : "old"}`;

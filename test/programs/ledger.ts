@@ -7,6 +7,8 @@ export interface Violation {
   /** The promise, in a few words. */
   readonly check: string;
   readonly seen: string;
+  /** Set if the history of one run does not replay. */
+  readonly workflowId?: string;
 }
 
 export interface RunRef {
@@ -133,8 +135,8 @@ export class Ledger {
   readonly failedUndos: (RunRef & { readonly operation: string })[] = [];
   /** Kept steps that a warning has named as not compensated. */
   readonly unreached: (RunRef & { readonly operation: string })[] = [];
-  /** A sibling has settled a `Promise.all` or `Promise.race` while a run of the old code was awaiting a new marker in it. */
-  hasOvertakenMarker = false;
+  /** Workflow ids in which a sibling has settled a `Promise.all` or `Promise.race` while a run of the old code was awaiting a new marker in it. */
+  readonly overtakenMarkers = new Set<string>();
   /** Positions at which nodes were killed. */
   readonly crashes: number[] = [];
   /** The forks that were asked for, with their virtual times. */
@@ -162,8 +164,8 @@ export class Ledger {
     return this.lines.push(`${String(this.#now()).padStart(6)} ms  ${line}`);
   }
 
-  violated(check: string, seen: string): void {
-    this.violations.push({ check, seen });
+  violated(check: string, seen: string, run?: Pick<RunRef, "workflowId">): void {
+    this.violations.push({ check, seen, ...(run && { workflowId: run.workflowId }) });
   }
 
   notesOf(run: RunRef): RunNotes {

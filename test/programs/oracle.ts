@@ -3,7 +3,8 @@
  * runs ended.
  *
  * Every exemption is a function below whose comment names its reason. An exemption that the product can claim needs a cause in the ledger.
- * A check asks for an exemption last, through `excuses`, so that it is counted only where the check would have failed.
+ * A check asks for an exemption last, through `excuses`, and for one call or run. So an exemption switches off nothing else, and is counted
+ * only where the check would have failed. `tally.ts` bounds these counts.
  */
 import { ROOT_ID } from "./driver.ts";
 import { VOTES } from "./interpreter.ts";
@@ -12,6 +13,7 @@ import {
   type Effect,
   type EndedRun,
   type Ledger,
+  type MixUp,
   type RunRef,
   runName,
   type Violation,
@@ -22,23 +24,20 @@ import { attemptsMaxOf, durationOf } from "./world.ts";
 /** Time for which a saga waits for an attempt without a timeout. */
 const SAGA_WAIT_MS = 30_000;
 
-export const EXEMPTIONS = [
-  "clean-up was cut short",
-  "the outcome of a step is unknown",
-  "a result arrived after its run was cut",
-  "a compensation failed",
-  "an added compensation may have undone a step of unknown outcome",
-  "an added compensation of a failed step was taken for that of another",
-  "a fork warned that it had not reached the step",
-  "new code skipped the call that had failed",
-  "a child started over",
-  "the user chose to repeat",
-  "no history tells two calls apart",
-  "a fork was blocked only after a wrong result",
-  "an awaited marker let a sibling get ahead",
-] as const;
-
-export type Exemption = (typeof EXEMPTIONS)[number];
+export type Exemption =
+  | "clean-up was cut short"
+  | "the outcome of a step is unknown"
+  | "a result arrived after its run was cut"
+  | "a compensation failed"
+  | "an added compensation may have undone a step of unknown outcome"
+  | "an added compensation of a failed step was taken for that of another"
+  | "a fork warned that it had not reached the step"
+  | "new code skipped the call that had failed"
+  | "a child started over"
+  | "the user chose to repeat"
+  | "no history tells two calls apart"
+  | "a fork was blocked only after a wrong result"
+  | "an awaited marker let a sibling get ahead";
 
 export interface Verdict {
   /** At most one per check. */
@@ -49,13 +48,14 @@ export interface Verdict {
 
 type Check = (facts: Facts) => Iterable<string>;
 
-/** The checks that a result in the wrong place upsets. */
-const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
+const CHECKS: Readonly<Record<string, Check>> = {
   *"a result reaches the call that made it"(facts) {
-    for (const { run, receiver, maker } of facts.ledger.mixUps) {
+    for (const mixUp of facts.ledger.mixUps) {
+      const { run, receiver, maker } = mixUp;
       // Some shifts show only a few calls later. No effect may stand twice even then.
       const isBlocked = run !== null && facts.endsBlocked(run);
       if (facts.excuses("a fork was blocked only after a wrong result", isBlocked)) continue;
+      if (facts.excuses("no history tells two calls apart", facts.isUnavoidable(mixUp))) continue;
       yield `${receiver} got that of ${maker} in ${run === null ? "a replay" : runName(run)}`;
     }
   },
@@ -79,7 +79,8 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses(
           "a compensation failed",
           facts.hasFailedUndo(run, site.path) || facts.owesUndo(run, site.path),
-        )
+        ) ||
+        facts.excuses("no history tells two calls apart", facts.isMixedUp(site.path))
       )
         continue;
       yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
@@ -94,7 +95,8 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
       const undoing = facts.run(undo.run);
       for (const run of facts.forksOf(undoing)) {
         const relies = run === undoing || facts.receipt(run, site.path) === idempotencyKey;
-        if (relies && facts.hasCompleted(run, site.sagas))
+        if (!relies || !facts.hasCompleted(run, site.sagas)) continue;
+        if (!facts.excuses("no history tells two calls apart", facts.isMixedUp(site.path)))
           yield `${runName(run)} completed without ${site.path}`;
       }
     }
@@ -102,7 +104,9 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
 
   *"an effect is undone once"(facts) {
     for (const { by, undoneBy } of facts.effects) {
-      if (undoneBy.length > 1) yield `${by.site.path} was undone ${undoneBy.length} times`;
+      if (undoneBy.length <= 1) continue;
+      if (!facts.excuses("no history tells two calls apart", facts.isMixedUp(by.site.path)))
+        yield `${by.site.path} was undone ${undoneBy.length} times`;
     }
     for (const [first, second] of pairs(
       facts.undos.filter(({ outcome }) => outcome === "succeeded"),
@@ -158,7 +162,8 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
   *"a failed compensation is reported"(facts) {
     for (const { site, run: ref, operation } of facts.undos) {
       const run = facts.run(ref);
-      if (!facts.hasFailedUndo(run, site.path) || facts.isCut(run)) continue;
+      if (!facts.hasFailedUndo(run, site.path)) continue;
+      const problems: string[] = [];
       const forks = facts.forksOf(run);
       const isMadeUpFor = facts.undos.some(
         (undo) =>
@@ -167,11 +172,11 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
           forks.includes(facts.run(undo.run)),
       );
       if (!isMadeUpFor && !forks.some((one) => facts.owesUndo(one, site.path)))
-        yield `${runName(run)} does not owe ${operation}`;
+        problems.push(`${runName(run)} does not owe ${operation}`);
       const isLogged = facts.ledger.failedUndos.some(
         (line) => line.operation === operation && runName(line) === runName(ref),
       );
-      if (!isLogged) yield `the log does not name ${operation}`;
+      if (!isLogged) problems.push(`the log does not name ${operation}`);
       const { sagas, hasUncaughtUndoFailure } = facts.ledger.notesOf(ref);
       // A saga that the end of its run has cancelled throws to no code.
       const isThrown =
@@ -179,7 +184,9 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         /SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
       const isNode = site.sagas[0] === run.workflowId;
       if (isNode || hasUncaughtUndoFailure ? run.status !== "failed" : !isThrown)
-        yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
+        problems.push(`${site.path} stands, and ${runName(run)} is ${run.status}`);
+      if (problems.length > 0 && !facts.excuses("clean-up was cut short", facts.isCut(run)))
+        yield* problems;
     }
   },
 
@@ -198,7 +205,8 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses(
           "an added compensation of a failed step was taken for that of another",
           facts.hasStandIn(early),
-        )
+        ) ||
+        facts.excuses("no history tells two calls apart", facts.isMixedUp(early.by.site.path))
       )
         continue;
       yield `${early.by.site.path} in ${runName(early.by.run)} and ${runName(late.by.run)}`;
@@ -224,12 +232,12 @@ const EFFECT_CHECKS: Readonly<Record<string, Check>> = {
         facts.excuses("the outcome of a step is unknown", facts.isInDoubt(effect))
       )
         continue;
+      const isMixedUp = isFork && facts.isMixedUp(first.site.path);
+      if (facts.excuses("no history tells two calls apart", isMixedUp)) continue;
       yield `${first.site.path} in ${runName(first.run)} and ${runName(second.run)}`;
     }
   },
-};
 
-const CHECKS: Readonly<Record<string, Check>> = {
   *"a step is called once"(facts) {
     for (const [first, second] of pairs(facts.ledger.attempts)) {
       if (first.outcome !== "succeeded" || first.lost !== null) continue;
@@ -291,9 +299,11 @@ const CHECKS: Readonly<Record<string, Check>> = {
     }
   },
 
-  *"every caller gets an answer"({ ledger }) {
-    for (const { id, name, answer } of ledger.messages) {
-      if (answer === null || answer === "HandlerNotFoundError") yield `${name} ${id} got ${answer}`;
+  *"every caller gets an answer"(facts) {
+    for (const { id, name, answer } of facts.ledger.messages) {
+      if (answer !== null && answer !== "HandlerNotFoundError") continue;
+      if (!facts.excuses("an awaited marker let a sibling get ahead", facts.isBlockedByAwait()))
+        yield `${name} ${id} got ${answer}`;
     }
   },
 };
@@ -301,31 +311,20 @@ const CHECKS: Readonly<Record<string, Check>> = {
 /** Returns what is wrong with a ledger. */
 export function judge(ledger: Ledger): Verdict {
   const facts = new Facts(ledger);
-  const found = [...ledger.violations];
+  const found = ledger.violations.filter(
+    (violation) =>
+      !facts.excuses("an awaited marker let a sibling get ahead", facts.isCausedByAwait(violation)),
+  );
   // Without its runs, the program has not ended, which is a violation already.
   if (ledger.runs.length > 0) {
-    // All that follows from the first mix-up is excused with it.
-    const [mixUp] = ledger.mixUps;
-    const isExcused =
-      mixUp !== undefined &&
-      facts.excuses("no history tells two calls apart", isInvisible(mixUp, ledger));
-    for (const [check, find] of Object.entries({ ...(!isExcused && EFFECT_CHECKS), ...CHECKS })) {
+    for (const [check, find] of Object.entries(CHECKS)) {
       for (const seen of find(facts)) found.push({ check, seen });
     }
   }
   const violations = found.filter(
-    ({ check }, at) =>
-      found.findIndex((one) => one.check === check) === at &&
-      !facts.excuses("an awaited marker let a sibling get ahead", isCausedByAwait(check, ledger)),
+    ({ check }, at) => found.findIndex((one) => one.check === check) === at,
   );
   return { violations, exemptions: facts.exemptions };
-}
-
-/** A new `await` lets a sibling that does not wait get ahead, whatever is awaited. The history then diverges, and the run is blocked. */
-function isCausedByAwait(check: string, ledger: Ledger): boolean {
-  if (!ledger.hasOvertakenMarker) return false;
-  const isBlocked = ledger.violations.some(({ seen }) => seen.startsWith("runBlocked"));
-  return check === "the history replays" || (isBlocked && check === "every caller gets an answer");
 }
 
 function* pairs<T>(all: readonly T[]): Generator<[T, T]> {
@@ -549,6 +548,36 @@ class Facts {
       operation === second.operation &&
       !this.ledger.notesOf(second.run).calls.has(site.path);
     return hasMarker(second.run) && !hasMarker(first.run) && this.ledger.attempts.some(isSkipped);
+  }
+
+  /** The first mix-up of a workflow id is one that no engine can notice. It shifts the later calls of that run and of its forks too. */
+  isUnavoidable({ run }: MixUp): boolean {
+    const first = this.ledger.mixUps.find((one) => one.run?.workflowId === run?.workflowId);
+    if (run === null || !first?.run || !isInvisible(first, this.ledger)) return false;
+    return this.forksOf(this.run(first.run)).includes(this.run(run));
+  }
+
+  /** The step is, or is in, a call whose outcome an unavoidable mix-up has taken or replaced. */
+  isMixedUp(path: string): boolean {
+    return this.ledger.mixUps.some(
+      (mixUp) =>
+        [mixUp.maker, mixUp.receiver].some((call) => `${path}/`.startsWith(`${call}/`)) &&
+        this.isUnavoidable(mixUp),
+    );
+  }
+
+  /** A new `await` lets a sibling that does not wait get ahead, whatever is awaited. That history then diverges, and its run is blocked. */
+  isCausedByAwait({ check, workflowId }: Violation): boolean {
+    if (check === "the history replays")
+      return workflowId !== undefined && this.ledger.overtakenMarkers.has(workflowId);
+    return check === "every caller gets an answer" && this.isBlockedByAwait();
+  }
+
+  /** Such a run does not end, and answers no caller. */
+  isBlockedByAwait(): boolean {
+    return this.ledger.violations.some(
+      (one) => one.seen.startsWith("runBlocked") && this.isCausedByAwait(one),
+    );
   }
 
   endsBlocked(run: RunRef): boolean {
