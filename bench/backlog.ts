@@ -8,8 +8,8 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { RuntimeOptions } from "raftwork";
+import { reservePorts } from "../test/support/ports.ts";
 import type { BacklogCall } from "./backlog-node.ts";
-import { freePorts } from "./cluster.ts";
 import { clockMs } from "./failover-program.ts";
 import type { Figure } from "./figures.ts";
 import { makeDirectory } from "./node.ts";
@@ -118,7 +118,7 @@ async function measureOne(runs: number, open: Open, report: Report): Promise<voi
 }
 
 async function measureThree(runs: number, open: Open, report: Report): Promise<void> {
-  const ports = await freePorts(3);
+  const ports = await reservePorts(3);
   const initialNodes = ports.map((port) => ({ nodeId: `n${port}`, address: `127.0.0.1:${port}` }));
   const openAt = (port: number): Promise<BacklogNode> =>
     open({ nodeId: `n${port}`, listen: { port }, cluster: { initialNodes } });

@@ -5,10 +5,10 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { reservePorts } from "../test/support/ports.ts";
 import type { NodeCalls, NodeMessage, NodePlan } from "./cluster-node.ts";
 import type { NodeNews } from "./failover-program.ts";
 import type { Figure } from "./figures.ts";
@@ -17,8 +17,6 @@ import { makeDirectory } from "./node.ts";
 /** The clone that contains this file. */
 const OWN_TREE = fileURLToPath(new URL("..", import.meta.url));
 const NODE_IDS = ["n1", "n2", "n3"];
-/** Below the ephemeral port range, because an outgoing connection could otherwise take a dead node's port. */
-const PORTS = { from: 10_000, count: 20_000 };
 /** Interval and timeout for polling whether the cluster is healthy, in ms. */
 const ASK_EVERY_MS = 20;
 const WHOLE_WITHIN_MS = 60_000;
@@ -130,7 +128,7 @@ export class BenchCluster {
     tree: string = OWN_TREE,
   ): Promise<T> {
     const directory = makeDirectory();
-    const ports = await freePorts(NODE_IDS.length);
+    const ports = await reservePorts(NODE_IDS.length);
     const addresses = NODE_IDS.map((nodeId, at) => ({ nodeId, address: `127.0.0.1:${ports[at]}` }));
     const cluster = new BenchCluster(tree, directory, addresses);
     try {
@@ -239,27 +237,4 @@ export function measureCluster(
     const figure = { metric: "follower_cpu_ms_per_workflow", value: used / runs, unit: "ms" };
     return [...figures, { workload, nodes: NODE_IDS.length, ...figure }];
   }, tree);
-}
-
-/** Returns ports that are currently free on this machine. */
-export async function freePorts(count: number): Promise<number[]> {
-  const ports = new Set<number>();
-  while (ports.size < count) {
-    const port = PORTS.from + Math.floor(Math.random() * PORTS.count);
-    if (!ports.has(port) && (await isFree(port))) ports.add(port);
-  }
-  return [...ports];
-}
-
-async function isFree(port: number): Promise<boolean> {
-  const server = createServer();
-  try {
-    server.listen(port, "127.0.0.1");
-    await once(server, "listening");
-    return true;
-  } catch {
-    return false;
-  } finally {
-    server.close();
-  }
 }

@@ -9,7 +9,7 @@ import { once } from "node:events";
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePorts } from "./cluster.ts";
+import { reservePorts } from "../test/support/ports.ts";
 import type { CountRequest, CountUnit } from "./counts-node.ts";
 import { type Figure, percentile } from "./figures.ts";
 import type { LoneRequest } from "./lone-node.ts";
@@ -150,7 +150,7 @@ async function withNodes(
   { file, args, options, nodes, directory }: Plan,
   count: (leader: ChildProcess, all: readonly ChildProcess[]) => Promise<Counts>,
 ): Promise<Counts> {
-  const ports = await freePorts(nodes);
+  const ports = await reservePorts(nodes);
   const initialNodes = ports.map((port) => ({ nodeId: `n${port}`, address: `127.0.0.1:${port}` }));
   const children = ports.map((port) => {
     const network = nodes === 1 ? {} : { listen: { port }, cluster: { initialNodes } };

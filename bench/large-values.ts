@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freePorts } from "./cluster.ts";
+import { reservePorts } from "../test/support/ports.ts";
 import type { Figure } from "./figures.ts";
 import type { LargeAnswer, LargeValue } from "./large-values-node.ts";
 import { makeDirectory } from "./node.ts";
@@ -18,7 +18,7 @@ const ANSWER_WITHIN_MS = 120_000;
 /** Runs the benchmark and returns its figures. */
 export async function measureLargeValues(megabytes: number): Promise<Figure[]> {
   const directory = makeDirectory();
-  const ports = await freePorts(NODE_IDS.length);
+  const ports = await reservePorts(NODE_IDS.length);
   const initialNodes = NODE_IDS.map((nodeId, at) => ({
     nodeId,
     address: `127.0.0.1:${ports[at]}`,

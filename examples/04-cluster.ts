@@ -230,20 +230,18 @@ class World {
   }
 }
 
-/** Ports of this machine that are free now, one for each node. */
+/** A free port for each node, below those that the system gives out: another socket could get one of them while its node is down. */
 async function freeAddresses(
   ids: readonly string[],
 ): Promise<{ nodeId: string; address: string }[]> {
-  const servers = ids.map(() => createServer().listen(0, "127.0.0.1"));
-  const nodes = await Promise.all(
-    servers.map(async (server, at) => {
-      if (!server.listening) await new Promise((resolve) => server.once("listening", resolve));
-      const place = server.address();
-      const port = typeof place === "object" && place !== null ? place.port : 0;
-      return { nodeId: ids[at] ?? "", address: `127.0.0.1:${port}` };
-    }),
-  );
-  for (const server of servers) server.close();
+  const nodes: { nodeId: string; address: string }[] = [];
+  for (let port = 30_000 + (process.pid % 250) * 10; nodes.length < ids.length; port += 1) {
+    const isFree = await new Promise<boolean>((resolve) => {
+      const server = createServer().on("error", () => resolve(false));
+      server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
+    });
+    if (isFree) nodes.push({ nodeId: ids[nodes.length] ?? "", address: `127.0.0.1:${port}` });
+  }
   return nodes;
 }
 

@@ -9,7 +9,8 @@ import { Client } from "pg";
 import { WorkflowRuntime } from "raftwork";
 import { beforeEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
-import { freePort, PostgresServer, query } from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
+import { PostgresServer, query } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { ExampleProcess } from "./example-process.ts";
 import { root } from "./programs.ts";
@@ -81,7 +82,7 @@ async function runsIn(dataDir: string): Promise<string[]> {
 test("source: another node resumes the feed after a kill, and skips no message", async () => {
   const url = await start("feed").prints(/http:\S+(?=\n)/);
   const ids = ["amber", "birch", "cedar"];
-  const ports = await Promise.all(ids.map(freePort));
+  const ports = await Promise.all(ids.map(() => reservePort()));
   const members = ids.map((id, index) => `${id}=127.0.0.1:${ports[index]}`).join();
   const nodes = ids.map((id, index) =>
     start("source", [url], {

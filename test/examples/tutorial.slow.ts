@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { openBrowser, openPage } from "../page/browser.ts";
-import { freePorts } from "../processes/started-node.ts";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { HANG_MS } from "../support/waiting.ts";
 import { root } from "./programs.ts";
 
@@ -185,7 +185,7 @@ async function followOnThreeNodes(reader: Reader): Promise<void> {
 test("a reader with only the package can follow the tutorial", { timeout: 900_000 }, async () => {
   const printed = await readFile(join(root, "docs/guide/tutorial.md"), "utf8");
   const used = [...new Set(printed.match(PORT))];
-  const free = await freePorts(used.length);
+  const free = await reservePorts(used.length);
   const reader = new Reader(printed, new Map(used.map((port, at) => [port, free[at]])));
   await reader.install();
 

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { freePorts } from "../processes/started-node.ts";
+import { reservePorts } from "../support/ports.ts";
 import { PostgresServer } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Project } from "./project.ts";
@@ -67,7 +67,7 @@ async function build(context: string, root: string): Promise<Image> {
 
 /** Starts the image, runs a workflow in it, and stops it. */
 async function greetIn({ cwd, env, command }: Image): Promise<void> {
-  const [port] = await freePorts(1);
+  const [port] = await reservePorts(1);
   const [program = "", ...args] = command;
   const node = spawn(program, args, {
     cwd,

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../processes/started-node.ts";
+import { reservePorts } from "../support/ports.ts";
 import { Project } from "./project.ts";
 
 const TEST_MS = 600_000;
@@ -128,7 +128,7 @@ test("a Decimal, an ObjectId and an AIMessage pass through every kind of value",
 });
 
 test("a leader that lacks the types blocks the run, and another node completes it", async () => {
-  const ports = (await freePorts(3)).join();
+  const ports = (await reservePorts(3)).join();
   for (const nodeId of ["1", "2"]) {
     const options = { cwd: project.folder, env: project.env, stdio: "inherit" } as const;
     const node = spawn(process.execPath, ["node.mjs", nodeId, ports], options);

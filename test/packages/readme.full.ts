@@ -8,8 +8,8 @@ import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { programsOf, root } from "../examples/programs.ts";
-import { freePorts } from "../processes/started-node.ts";
 import { Child } from "../support/child.ts";
+import { reservePorts } from "../support/ports.ts";
 import { Project } from "./project.ts";
 
 const [ORDER = "", GRAPH = "", CLUSTER = ""] = programsOf("README.md").map(({ code }) => code);
@@ -52,7 +52,7 @@ test("the order logs nothing, and is not charged again by a second start", async
 });
 
 test("three nodes finish the order without their leader, which then catches up", async () => {
-  const ports = JSON.stringify([0, ...(await freePorts(3))]);
+  const ports = JSON.stringify([0, ...(await reservePorts(3))]);
   await project.write({ "cluster.mts": CLUSTER.replaceAll(/7400 \+ (\w)/g, `${ports}[$1]`) });
   const nodes = ["1", "2", "3"].map((n) => start("cluster.mts", n));
   const [said = ""] = await Promise.all(nodes.map((node) => node.line("the leader is node")));

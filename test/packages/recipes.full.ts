@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { ExampleProcess } from "../examples/example-process.ts";
 import { root } from "../examples/programs.ts";
-import { freePort } from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Project } from "./project.ts";
 
@@ -66,7 +66,7 @@ async function startS3(): Promise<string> {
     `${one}.port`,
     `${one}.port.grpc`,
   ]);
-  const ports = await Promise.all(names.map(freePort));
+  const ports = await Promise.all(names.map(() => reservePort()));
   const flags = [
     ...names.map((name, index) => `-${name}=${ports[index]}`),
     "-dir=data",

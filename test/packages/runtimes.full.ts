@@ -3,8 +3,8 @@ import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freePorts } from "../processes/started-node.ts";
 import { Child } from "../support/child.ts";
+import { reservePorts } from "../support/ports.ts";
 import { PRINTED, Project, program } from "./project.ts";
 
 const EXAMPLES = fileURLToPath(new URL("../../examples", import.meta.url));
@@ -114,7 +114,7 @@ test.each(ENGINES)(
   "three processes of %s survive a killed leader",
   async (name, [command, ...args]) => {
     await project.write({ "node.mjs": NODE });
-    const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    const addresses = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
     const options = { program: command, cwd: project.folder, env: project.env };
     const nodes = addresses.map(
       (_, at) =>

@@ -16,7 +16,7 @@ import { newToken } from "../../src/server/access/tokens.ts";
 import { root } from "../examples/programs.ts";
 import { openServed } from "../server/support/served.ts";
 import { suiteDirectory } from "../support/directories.ts";
-import { freePort } from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { openBrowser, openPage } from "./browser.ts";
 
@@ -79,7 +79,7 @@ async function startNginx(site: string, port: number, upstream: number): Promise
 
 /** Opens a node with a waiting run, and nginx in front of it. `options` gets the URL of nginx. */
 async function behind(site: string, options: (url: string) => ServeOptions) {
-  const [port, upstream] = await Promise.all([freePort(), freePort()]);
+  const [port, upstream] = await Promise.all([reservePort(), reservePort()]);
   const url = `${site.includes("ssl") ? "https" : "http"}://127.0.0.1:${port}/`;
   const lines: LogLine[] = [];
   const all = { ...options(url), port: upstream };

@@ -11,6 +11,7 @@ import { newToken } from "../../src/server/access/tokens.ts";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
 import { openServed } from "../server/support/served.ts";
 import { suiteDirectory } from "../support/directories.ts";
+import { reservePort } from "../support/ports.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { depot, openShop, orderOf, place, shopWorkflows } from "./shop.ts";
 
@@ -30,7 +31,7 @@ async function openNode(port: number): Promise<void> {
 
 beforeAll(async () => {
   browser = await openBrowser();
-  await openNode(0);
+  await openNode(await reservePort());
   await openShop(runtime, PACE_MS);
 });
 

@@ -1,7 +1,7 @@
 /** Three nodes of one cluster in this process, each with the workflows of the shop. */
 import { join } from "node:path";
 import { WorkflowRuntime } from "raftwork";
-import { freePorts } from "../processes/started-node.ts";
+import { reservePorts } from "../support/ports.ts";
 import { busyShopWorkflows } from "./shop.ts";
 
 const NODES = ["amber", "birch", "cedar"];
@@ -11,7 +11,7 @@ export async function openThreeNodes(
   directory: string,
   paceMs: number,
 ): Promise<[WorkflowRuntime, WorkflowRuntime, WorkflowRuntime]> {
-  const ports = await freePorts(NODES.length);
+  const ports = await reservePorts(NODES.length);
   const initialNodes = NODES.map((nodeId, at) => ({ nodeId, address: `127.0.0.1:${ports[at]}` }));
   const opened = NODES.map((nodeId, at) =>
     WorkflowRuntime.open({

@@ -6,7 +6,8 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from "vitest";
 import { suiteDirectory } from "../support/directories.ts";
-import { freePort, PostgresServer, query } from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
+import { PostgresServer, query } from "../support/postgres.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { Proxy, startPgBouncer } from "./proxy.ts";
@@ -408,7 +409,7 @@ describe("opening", () => {
   }
 
   test("a wrong address or database is unavailable", async () => {
-    const nowhere = `postgres://test@127.0.0.1:${await freePort()}/shop`;
+    const nowhere = `postgres://test@127.0.0.1:${await reservePort()}/shop`;
     await expectRefused(
       nowhere,
       "ERR_DATABASE_UNAVAILABLE",

@@ -5,7 +5,8 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { vi } from "vitest";
-import { freePort, query, serverDirectory, unprivileged } from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
+import { query, serverDirectory, unprivileged } from "../support/postgres.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 /** Forwards connections to a port, or refuses them. */
@@ -92,7 +93,7 @@ export async function startPgBouncer(
 ): Promise<{ url: string } & AsyncDisposable> {
   const program = ["/usr/sbin/pgbouncer", "/usr/bin/pgbouncer"].find((path) => existsSync(path));
   if (program === undefined) throw new Error("PgBouncer is missing: apt-get install pgbouncer");
-  const [directory, port] = [serverDirectory(), await freePort()];
+  const [directory, port] = [serverDirectory(), await reservePort()];
   const settings = `[databases]
 * = host=127.0.0.1 port=${new URL(url).port} user=test
 [pgbouncer]

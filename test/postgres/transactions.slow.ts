@@ -22,13 +22,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import {
-  freePort,
-  PostgresServer,
-  query,
-  serverDirectory,
-  unprivileged,
-} from "../support/postgres.ts";
+import { reservePort } from "../support/ports.ts";
+import { PostgresServer, query, serverDirectory, unprivileged } from "../support/postgres.ts";
 import { deferred } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
@@ -725,7 +720,7 @@ describe("keys", () => {
 });
 
 test("steps share two connections through PgBouncer in transaction mode", async () => {
-  const [folder, port] = [serverDirectory(), await freePort()];
+  const [folder, port] = [serverDirectory(), await reservePort()];
   onTestFinished(() => rm(folder, { recursive: true }));
   writeFileSync(
     join(folder, "pgbouncer.ini"),

@@ -15,9 +15,10 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterAnswer, RunsAnswer } from "../../src/http/answers.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { filesWith, keyFileOf } from "../support/encrypted-files.ts";
+import { reservePorts } from "../support/ports.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const module = fileURLToPath(new URL("backup-workflows.mjs", import.meta.url));
 const STEPS = ["charge", "pack", "mail"];
@@ -71,7 +72,7 @@ async function startCluster(
   nodeIds: readonly string[],
   { root, ...environment }: Record<string, string> & { root: string },
 ): Promise<Map<string, number>> {
-  const ports = await freePorts(2 * nodeIds.length);
+  const ports = await reservePorts(2 * nodeIds.length);
   const http = new Map(nodeIds.map((nodeId, at) => [nodeId, ports[nodeIds.length + at] ?? 0]));
   const started = nodeIds.map((nodeId, at) => {
     const own = {

@@ -5,8 +5,9 @@ import { fileURLToPath } from "node:url";
 import { connect } from "raftwork/client";
 import type { ClusterAnswer } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const NODE_IDS = ["amber", "birch", "cedar"];
 const KILLING_MS = 60_000;
@@ -16,7 +17,7 @@ const LOAD_MS = 500;
 const SIGNALS = 5;
 
 test("a minute of leader kills fails no call and doubles none", async () => {
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());

@@ -4,7 +4,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import packet from "dns-packet";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { freePorts, StartedNodes } from "./started-node.ts";
+import { reservePorts } from "../support/ports.ts";
+import { StartedNodes } from "./started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"] as const;
 
@@ -72,7 +73,7 @@ test.each(
 )(
   "by $way three nodes form one cluster, and a fourth one joins it (round $round)",
   async ({ way }) => {
-    const ports = await freePorts(4);
+    const ports = await reservePorts(4);
     const discovery = JSON.stringify(await WAYS[way]?.(ports));
     const together = {
       RAFTWORK_CLUSTER_DISCOVERY: discovery,
@@ -89,7 +90,7 @@ test.each(
 );
 
 test("a node that finds no peers waits, logs that, and forms a cluster of three when the others start", async () => {
-  const ports = await freePorts(3);
+  const ports = await reservePorts(3);
   const discovery = JSON.stringify(await WAYS["dns"]?.(ports));
   const together = {
     RAFTWORK_CLUSTER_DISCOVERY: discovery,

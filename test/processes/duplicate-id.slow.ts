@@ -1,13 +1,14 @@
 // Goal: a duplicate node id does not cost the cluster a member. Method: `raftwork start` of the built package.
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts, StartedNodes } from "./started-node.ts";
+import { reservePorts } from "../support/ports.ts";
+import { StartedNodes } from "./started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"] as const;
 
 test("a second node with a live node's id is refused, and the first one stays", async () => {
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
-  const ports = await freePorts(4);
+  const ports = await reservePorts(4);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const discovery = JSON.stringify({ type: "static", addresses });
   const together = {

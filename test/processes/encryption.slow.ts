@@ -16,9 +16,10 @@ import {
   keyOf,
   onlyKey,
 } from "../support/encrypted-files.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { ProcessCluster } from "./process-cluster.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const ALL = ["n1", "n2", "n3"];
 
@@ -82,7 +83,7 @@ test("nodes with different keys and without encryption form one cluster", async 
 test("raftwork start takes a key file, and cluster info names the key", async () => {
   const keyFile = join(temporaryDirectory(), "keys");
   writeFileSync(keyFile, keyFileOf("2026-12"));
-  const [port = 0, http = 0] = await freePorts(2);
+  const [port = 0, http = 0] = await reservePorts(2);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
   const environment = { MEMBERS: "1", RAFTWORK_SERVER_PORT: `${http}` };

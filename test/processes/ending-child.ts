@@ -1,16 +1,16 @@
 // Three nodes in an otherwise idle process: it exits only if close() leaves nothing behind.
 import { mkdtempSync, rmSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { WorkflowRuntime } from "../../src/index.ts";
+import { reservePorts } from "../support/ports.ts";
 
 /** Longer than the first back-off of a connection that failed, in ms. */
 const LATE_MS = 150;
 
 const directory = mkdtempSync(join(tmpdir(), "raftwork-ending-"));
-const ports = await Promise.all([freePort(), freePort(), freePort()]);
+const ports = await reservePorts(3);
 const initialNodes = ports.map((port, at) => ({ nodeId: `n${at}`, address: `127.0.0.1:${port}` }));
 // The first node's dials fail, because the others start later.
 const nodes = await Promise.all(
@@ -32,15 +32,3 @@ const result = await nodes[0]?.runWorkflow(first, 7);
 await Promise.all(nodes.map((node) => node.close()));
 rmSync(directory, { recursive: true });
 process.stdout.write(`closed after ${result}\n`);
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => {
-    server.listen(0, "127.0.0.1", resolve);
-  });
-  const address = server.address();
-  await new Promise((resolve) => {
-    server.close(resolve);
-  });
-  return typeof address === "object" && address !== null ? address.port : 0;
-}

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "./started-node.ts";
+import { reservePorts } from "../support/ports.ts";
 import { type ExportedSpan, expectTrace, runOrder, TRACE_ID } from "./traced-order.ts";
 
 /** Every listener of Jaeger 1.31; by default each has a fixed port on all interfaces. The test uses the first two. */
@@ -32,7 +32,7 @@ interface JaegerTrace {
 
 /** Starts Jaeger on loopback until the test ends. */
 async function startJaeger(): Promise<{ readonly zipkinUrl: string; readonly queryUrl: string }> {
-  const addresses = (await freePorts(TCP_FLAGS.length)).map((port) => `127.0.0.1:${port}`);
+  const addresses = (await reservePorts(TCP_FLAGS.length)).map((port) => `127.0.0.1:${port}`);
   const flags = [
     ...TCP_FLAGS.map((flag, at) => `--${flag}=${addresses[at]}`),
     ...UDP_FLAGS.map((flag) => `--${flag}=127.0.0.1:0`),

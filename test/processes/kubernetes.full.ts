@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { suiteDirectory } from "../support/directories.ts";
 import { KubernetesApi, TOKEN } from "../support/kubernetes-api.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { freePorts, installForKubernetes, StartedNodes } from "./started-node.ts";
+import { installForKubernetes, StartedNodes } from "./started-node.ts";
 
 const directory = suiteDirectory();
 
@@ -37,7 +38,7 @@ test.for([1, 2] as const)(
           "current-context": "test",
         }),
       );
-      const [port = 0] = await freePorts(1);
+      const [port = 0] = await reservePorts(1);
       const addresses = {
         amber: "127.0.0.1",
         birch: "127.0.0.2",

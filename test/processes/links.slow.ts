@@ -7,8 +7,9 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 /** Forwards connections from one port to another. Returns a function that blocks or unblocks them. */
 async function openProxy(port: number, targetPort: number): Promise<(isBlocked: boolean) => void> {
@@ -38,7 +39,8 @@ async function openProxy(port: number, targetPort: number): Promise<(isBlocked: 
 }
 
 test("a follower that cannot be dialled is not ready, and reports why", async () => {
-  const [port1 = 0, port2 = 0, port3 = 0, proxyPort = 0, http1 = 0, http3 = 0] = await freePorts(6);
+  const [port1 = 0, port2 = 0, port3 = 0, proxyPort = 0, http1 = 0, http3 = 0] =
+    await reservePorts(6);
   const block = await openProxy(proxyPort, port3);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());

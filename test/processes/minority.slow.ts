@@ -12,9 +12,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { Shell } from "../cli/support/transcripts.ts";
 import { openBrowser, openPage } from "../page/browser.ts";
 import { type Got, got } from "../server/support/served.ts";
+import { reservePorts } from "../support/ports.ts";
 import { IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"];
 const module = fileURLToPath(new URL("minority-workflows.mjs", import.meta.url));
@@ -117,7 +118,7 @@ test("each node limits a token's rate, and the last of three is read-only until 
   const [nodes, browser, ports] = await Promise.all([
     StartedNodes.open(),
     openBrowser(),
-    freePorts(6),
+    reservePorts(6),
   ]);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}/`);
   const [url = ""] = urls;

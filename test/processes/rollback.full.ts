@@ -9,8 +9,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { buildRelease, RELEASES } from "../released/releases.ts";
 import { Child } from "../support/child.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const NODE_IDS = ["amber", "birch", "cedar"];
 const MODULE = new URL("rollback-workflows.mjs", import.meta.url);
@@ -31,7 +32,7 @@ function standing({ workflowId, status, blockedBy, pendingOperations }: RunDescr
 }
 
 test("three processes get a bad deployment one by one, and then the old code again", async () => {
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());

@@ -13,10 +13,11 @@ import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import { buildRelease } from "../released/releases.ts";
 import { got } from "../server/support/served.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY, HANG_MS, LONG_TIMEOUTS } from "../support/waiting.ts";
 import { Proxy } from "../transport/nets.ts";
 import { tlsOf } from "../transport/secured-nodes.ts";
-import { built, freePorts, type Installed, StartedNodes } from "./started-node.ts";
+import { built, type Installed, StartedNodes } from "./started-node.ts";
 
 const SUITE = "TLS_CHACHA20_POLY1305_SHA256";
 const KEY = "an audit key of at least 32 bytes";
@@ -126,7 +127,7 @@ async function expectOtherIdRefused({ address }: Place): Promise<void> {
 }
 
 test("nodes with verified ids, one suite, compression and an audit key form a cluster with a released node", async () => {
-  const ports = await freePorts(8);
+  const ports = await reservePorts(8);
   const place = (at: number): Promise<Place> => openPlace(ports[at] ?? 0, ports[at + 4] ?? 0);
   const [a, b, c, d] = [await place(0), await place(1), await place(2), await place(3)];
   const directory = temporaryDirectory();

@@ -2,8 +2,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { EventEmitter, on, once } from "node:events";
 import { copyFile, mkdtemp, rm } from "node:fs/promises";
-import type { AddressInfo } from "node:net";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable } from "node:stream";
@@ -146,20 +144,6 @@ export async function install(directory: string, packages: readonly string[]): P
   await copyFile(built.module, module);
   await run(["install", "--no-audit", "--no-fund", `./${file}`, ...packages], directory);
   return { command: join(directory, "node_modules/raftwork/lib/cli.js"), module };
-}
-
-/** Ports that are free now. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer());
-  await Promise.all(
-    servers.map(async (server) => {
-      server.listen(0, "127.0.0.1");
-      await once(server, "listening");
-    }),
-  );
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  for (const server of servers) server.close();
-  return ports;
 }
 
 /** Installs the package with a major version of the Kubernetes client, in a new folder. Version 2 does not load on Node.js 20. */

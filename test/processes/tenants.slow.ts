@@ -5,8 +5,9 @@ import { fileURLToPath } from "node:url";
 import { connect } from "raftwork/client";
 import type { ClusterAnswer } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const NODE_IDS = ["amber", "birch", "cedar"];
 const TENANTS = Array.from({ length: 40 }, (_, at) => `tenant-${at}`);
@@ -14,7 +15,7 @@ const TENANTS = Array.from({ length: 40 }, (_, at) => `tenant-${at}`);
 type Seen = readonly { readonly tenant: string; readonly nodeId: string }[];
 
 test("each step of forty tenants sees its own", async () => {
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());

@@ -1,7 +1,8 @@
 /** Starts an order over HTTP on three processes that export their spans, and describes the trace that it must leave. */
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished } from "vitest";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { reservePorts } from "../support/ports.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 export const TRACE_ID = "4bf92f3577b34da6a3ce929d0e0e4736";
 const CALLER_SPAN_ID = "00f067aa0ba902b7";
@@ -21,7 +22,7 @@ export interface ExportedSpan {
 export async function runOrder(zipkinUrl: string): Promise<void> {
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const addresses = NODE_IDS.map((nodeId, at) => `${nodeId}=127.0.0.1:${ports[at]}`);
   const module = fileURLToPath(new URL("./traced-node.mjs", import.meta.url));
   const started = NODE_IDS.map((nodeId, at) => {

@@ -8,8 +8,9 @@ import { connect } from "raftwork/client";
 import type { ClusterAnswer } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
-import { built, freePorts, StartedNodes } from "./started-node.ts";
+import { built, StartedNodes } from "./started-node.ts";
 
 const NODE_IDS = ["amber", "birch", "cedar"];
 const CALLS = 2000;
@@ -20,7 +21,7 @@ const CALLERS = 12;
 const checkout = defineWorkflow({ name: "checkout", version: 1 }, async () => {});
 
 test("2,000 updates with start through leader kills charge each order once", async () => {
-  const ports = await freePorts(6);
+  const ports = await reservePorts(6);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}`);
   const effects = join(temporaryDirectory(), "effects.txt");
   const nodes = await StartedNodes.open();

@@ -6,8 +6,9 @@ import { defineWorkflow } from "raftwork";
 import { connect } from "raftwork/client";
 import { expect, onTestFinished, test } from "vitest";
 import { ApiClient } from "../../src/cli/api-client.ts";
-import { freePorts, StartedNodes } from "../processes/started-node.ts";
+import { StartedNodes } from "../processes/started-node.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { buildRelease } from "./releases.ts";
 
@@ -19,7 +20,7 @@ test("a client refuses a released node with advice, and a command falls back to 
     `import { defineWorkflow } from "${pathToFileURL(join(release, "lib/index.js")).href}";
     export const wait = defineWorkflow({ name: "wait", version: 1 }, async (ctx) => ctx.sleep("1d"));`,
   );
-  const [port = 0, serverPort] = await freePorts(2);
+  const [port = 0, serverPort] = await reservePorts(2);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
   const environment = {
@@ -62,7 +63,7 @@ test("a client sends a start and its update to a node of 19fd193e one after the 
       await ctx.sleep("1d");
     });`,
   );
-  const [port = 0, serverPort] = await freePorts(2);
+  const [port = 0, serverPort] = await reservePorts(2);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
   const environment = {

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterInfo } from "raftwork";
 import { onTestFailed, onTestFinished } from "vitest";
-import { freePorts } from "../processes/started-node.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { buildRelease, root } from "./releases.ts";
 
 export const NODE_IDS: readonly string[] = ["amber", "birch", "cedar"];
@@ -70,7 +70,7 @@ export class MixedCluster {
   }
 
   static async #open(release: string, url?: string): Promise<MixedCluster> {
-    const cluster = new MixedCluster(temporaryDirectory(), release, await freePorts(3));
+    const cluster = new MixedCluster(temporaryDirectory(), release, await reservePorts(3));
     cluster.#url = url;
     onTestFailed(() => void process.stderr.write(cluster.#log.slice(-100).join("")));
     onTestFinished(async () => {

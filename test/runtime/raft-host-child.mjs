@@ -1,7 +1,6 @@
 // A process that runs the built package with its Raft host in a separate thread. The first argument is the scenario, the second the data
-// directory. Prints its observations as JSON lines.
+// directory, any others are ports. Prints its observations as JSON lines.
 import { syncBuiltinESMExports } from "node:module";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -47,18 +46,6 @@ function open(options) {
     raftHost: "thread",
     logLevel: "silent",
     ...options,
-  });
-}
-
-/** @returns {Promise<number>} */
-function freePort() {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.listen(0, "127.0.0.1", () => {
-      const address = server.address();
-      const port = typeof address === "object" ? (address?.port ?? 0) : 0;
-      server.close(() => resolve(port));
-    });
   });
 }
 
@@ -209,7 +196,7 @@ const shows = {
   },
 
   async cluster() {
-    const ports = await Promise.all([freePort(), freePort()]);
+    const ports = process.argv.slice(4).map(Number);
     const initialNodes = ports.map((port, at) => ({
       nodeId: `n${at}`,
       address: `127.0.0.1:${port}`,

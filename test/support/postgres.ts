@@ -2,12 +2,12 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { Client } from "pg";
 import { vi } from "vitest";
+import { reservePort } from "./ports.ts";
 import { EVENTUALLY } from "./waiting.ts";
 
 const INSTALLED = "/usr/lib/postgresql";
@@ -38,15 +38,6 @@ export function serverDirectory(): string {
   const { uid, gid } = unprivileged();
   if (uid !== undefined && gid !== undefined) chownSync(directory, uid, gid);
   return directory;
-}
-
-/** Returns a port on loopback that is free at the moment. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return port;
 }
 
 /** Runs statements on a connection of their own, and returns the rows. */
@@ -81,7 +72,7 @@ export class PostgresServer implements AsyncDisposable {
     const directory = serverDirectory();
     const flags = ["-U", "test", "-A", "trust", "-E", "UTF8", "--no-sync", directory];
     await promisify(execFile)(postgresProgram("initdb"), flags, unprivileged());
-    const server = new PostgresServer(directory, await freePort(), settings);
+    const server = new PostgresServer(directory, await reservePort(), settings);
     await server.start();
     return server;
   }
@@ -100,7 +91,7 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Starts a copy of the running server, which follows it if it is a standby. */
   async copy({ isStandby }: { isStandby: boolean }): Promise<PostgresServer> {
-    const copy = new PostgresServer(serverDirectory(), await freePort());
+    const copy = new PostgresServer(serverDirectory(), await reservePort());
     const flags = ["-d", this.url(), "-D", copy.directory, "-c", "fast", "--no-sync"];
     const program = postgresProgram("pg_basebackup");
     await promisify(execFile)(program, isStandby ? [...flags, "-R"] : flags, unprivileged());

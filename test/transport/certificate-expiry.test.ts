@@ -8,8 +8,8 @@ import { serve } from "../../src/server/serve.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { ExpiryWatch } from "../../src/transport/certificate-expiry.ts";
 import { silentLogger } from "../../src/util/logger.ts";
-import { freePorts } from "../processes/started-node.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { reservePorts } from "../support/ports.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { TLS_FILES, tlsOf } from "./secured-nodes.ts";
 
@@ -41,7 +41,7 @@ test.each([
 test("the metrics have the earliest expiry of the node's certificates, and of the server's", async () => {
   const pem = (name: string): Buffer => readFileSync(`${TLS_FILES}${name}`);
   const endOf = (name: string): number => Date.parse(new X509Certificate(pem(name)).validTo) / 1000;
-  const [port = 0] = await freePorts(1);
+  const [port = 0] = await reservePorts(1);
   await using runtime = await WorkflowRuntime.open({
     dataDir: temporaryDirectory(),
     nodeId: "a",

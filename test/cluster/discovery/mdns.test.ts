@@ -1,11 +1,10 @@
 // Goal: nodes of one network find each other by multicast, nodes with another cluster name do not, and a node that leaves is forgotten.
-// Method: real packets on the loopback interface, on a port that the system chose.
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
+// Method: real packets on the loopback interface, on a reserved port.
 import { afterEach, expect, test, vi } from "vitest";
 import { checkDiscovery } from "../../../src/cluster/discovery/options.ts";
 import type { Discovery } from "../../../src/cluster/discovery/source.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
+import { reservePort } from "../../support/ports.ts";
 import { EVENTUALLY } from "../../support/waiting.ts";
 
 const open: Discovery[] = [];
@@ -13,15 +12,6 @@ const open: Discovery[] = [];
 afterEach(async () => {
   await Promise.all(open.splice(0).map((one) => one.stop()));
 });
-
-async function freePort(): Promise<number> {
-  const socket = createSocket("udp4");
-  socket.bind(0);
-  await once(socket, "listening");
-  const { port } = socket.address();
-  socket.close();
-  return port;
-}
 
 async function start(nodeId: string, cluster: string, port: number): Promise<Discovery> {
   const place = { clusterName: cluster, environment: {} };
@@ -43,7 +33,7 @@ function names(discovery: Discovery): string {
 }
 
 test("nodes of one cluster find each other, and forget a node that sends a goodbye packet", async () => {
-  const port = await freePort();
+  const port = await reservePort();
   const amber = await start("amber", "shop", port);
   const birch = await start("birch", "shop", port);
   const other = await start("cedar", "bank", port);

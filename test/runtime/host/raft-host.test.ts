@@ -15,6 +15,7 @@ import { LevelBackend, openShared } from "../../../src/storage/level-backend.ts"
 import { NodeStore } from "../../../src/storage/node-store.ts";
 import { Child } from "../../support/child.ts";
 import { temporaryDirectory } from "../../support/directories.ts";
+import { reservePorts } from "../../support/ports.ts";
 import { slowTest } from "../../support/suite.ts";
 
 const CHILD = fileURLToPath(new URL("../raft-host-child.mjs", import.meta.url));
@@ -25,8 +26,13 @@ beforeEach(() => {
   dataDir = temporaryDirectory();
 });
 
-function start(show: string, within: readonly string[] = []): Child {
-  return new Child([CHILD, show, dataDir], { within });
+interface Start {
+  readonly within?: readonly string[];
+  readonly ports?: readonly number[];
+}
+
+function start(show: string, { within = [], ports = [] }: Start = {}): Child {
+  return new Child([CHILD, show, dataDir, ...ports.map(String)], { within });
 }
 
 /** A copy of the built package below the directory, and the child in it. */
@@ -41,8 +47,8 @@ async function copiedPackage(): Promise<string> {
 }
 
 /** Returns the output of a process, once it has exited. */
-async function shown(show: string, within?: readonly string[]): Promise<unknown[]> {
-  const child = start(show, within);
+async function shown(show: string, options?: Start): Promise<unknown[]> {
+  const child = start(show, options);
   const { code, stderr } = await child.ended;
   const output = child.lines().map((line): unknown => JSON.parse(line));
   expect({ code, last: output.at(-1) }, stderr).toEqual({ code: 0, last: "end" });
@@ -104,14 +110,14 @@ slowTest(
   "a node keeps running when its log lines cannot be written, as on a full disk",
   async () => {
     // Its stderr is open for reading only.
-    expect(await shown("mute", ["sh", "-c", 'exec "$@" 2< "$0"', CHILD])).toEqual([1, 2, 3]);
+    expect(await shown("mute", { within: ["sh", "-c", 'exec "$@" 2< "$0"', CHILD] })).toEqual([1, 2, 3]);
   },
 );
 
 slowTest(
   "two nodes with threads form a cluster: calls, remote definitions, mutual TLS, a leader that leaves",
   async () => {
-    expect(await shown("cluster")).toEqual([
+    expect(await shown("cluster", { ports: await reservePorts(2) })).toEqual([
       [3, 7],
       ["n0", "n1"],
       42,
