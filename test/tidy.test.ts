@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path/posix";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
-import { describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** Lines of a file that are no comments. */
@@ -88,8 +88,15 @@ function read(path: string): string {
 const sources = tracked("src/**/*.ts", "src/*.ts");
 const tests = tracked("test/**/*.ts", "test/*.ts");
 
+const parsed = new Map<string, ts.SourceFile>();
+// The process goes on to other test files.
+afterAll(() => parsed.clear());
+
 function parse(path: string): ts.SourceFile {
-  return ts.createSourceFile(path, read(path), ts.ScriptTarget.ES2022, true);
+  const file =
+    parsed.get(path) ?? ts.createSourceFile(path, read(path), ts.ScriptTarget.ES2022, true);
+  parsed.set(path, file);
+  return file;
 }
 
 function folder(path: string): string {
@@ -303,7 +310,7 @@ describe("words", () => {
       /\b(test|it|describe|suite)\.(skip|only|todo|fails)\b|\bretry:\s*\d|\brepeats:\s*\d/;
     const own = "test/tidy.test.ts";
     const wrong = tests
-      .filter((path) => path !== own && path.endsWith(".test.ts"))
+      .filter((path) => path !== own && /\.(test|slow|full)\.ts$/.test(path))
       .flatMap((path) =>
         read(path)
           .split("\n")
