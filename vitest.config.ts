@@ -1,10 +1,12 @@
+import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { defineConfig, type Plugin } from "vitest/config";
 
 // The npm scripts choose a suite with `--mode`, because cmd.exe cannot set a variable for one command.
 // Tests and their child processes read the variables.
-const { mode } = parseArgs({ options: { mode: { type: "string" } }, strict: false }).values;
+const { values, positionals } = parseArgs({ options: { mode: { type: "string" } }, strict: false });
+const { mode } = values;
 if (mode === "slow" || mode === "full") process.env["RAFTWORK_SLOW"] = "1";
 if (mode === "full") process.env["RAFTWORK_FULL"] = "1";
 
@@ -12,6 +14,12 @@ if (mode === "full") process.env["RAFTWORK_FULL"] = "1";
 const isSlow = process.env["RAFTWORK_SLOW"] === "1";
 const isFull = process.env["RAFTWORK_FULL"] === "1";
 const suffix = `@(test${isSlow ? "|slow" : ""}${isFull ? "|full" : ""}).ts`;
+
+/** The quick suite leaves out the costly files, unless the command names a file or folder. */
+const COSTLY = readFileSync(new URL("./test/costly.txt", import.meta.url), "utf8").match(
+  /^test\S+/gm,
+);
+const omitted = isSlow || positionals.some((path) => existsSync(path)) ? [] : (COSTLY ?? []);
 
 /** The slow and full files of these folders run on virtual time. The others use real time. */
 const VIRTUAL =
@@ -23,11 +31,11 @@ const projects = [
   {
     name: "shared",
     include: ["test/**/*.test.ts", `${VIRTUAL}/*.${suffix}`],
-    exclude: [ISOLATED],
+    exclude: [ISOLATED, ...omitted],
     // What one file has loaded and compiled serves the next one.
     isolate: false,
   },
-  { name: "isolated", include: [ISOLATED] },
+  { name: "isolated", include: [ISOLATED], exclude: omitted },
   {
     name: "real",
     include: [`test/**/*.${suffix}`],

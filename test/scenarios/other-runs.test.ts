@@ -49,7 +49,7 @@ async function atRest(runtime: ScenarioRuntime): Promise<void> {
   throw new Error("runs are left");
 }
 
-describeModes(withQuickCluster(MODES, "a parent sees its child's outcome"), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   const open = (...workflows: AnyWorkflow[]): Promise<ScenarioRuntime> => openIn(mode, workflows);
 
   test("a run signals another one, a child its parent, and a step its own run", async () => {
