@@ -4,16 +4,19 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  # The commands of the README.
+  # The commands of the README. With a path, `npm test` also runs the costly files.
   test:
     strategy:
       fail-fast: false
@@ -31,15 +34,37 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npm start
-      - run: npm test
+      - run: npm test -- test
 
-  # The gate installs Debian packages as root, so it runs in a container. Its counts are recorded for Node.js 20.
-  gate:
+  # A change gets the gate, and the parts that need more than the gate installs or has time for. The schedule runs every part.
+  plan:
+    runs-on: ubuntu-latest
+    outputs:
+      parts: ${{ steps.plan.outputs.parts }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: plan
+        run: |
+          case "$GITHUB_EVENT_NAME" in
+            push | pull_request) parts="discovery packages page" ;;
+            *) parts="$(bash .ci/run --parts)" ;;
+          esac
+          echo "parts=$(jq -cn --arg parts "gate $parts" '[$parts | scan("[^[:space:]]+")]')" >> "$GITHUB_OUTPUT"
+
+  # `.ci/run` installs Debian packages as root, so it runs in a container. Its counts are recorded for Node.js 20.
+  run:
+    name: ${{ matrix.part }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.plan.outputs.parts) }}
     runs-on: ubuntu-latest
     timeout-minutes: 90
     container:
       image: node:20-bookworm
-      options: --init
+      # Some tests create network namespaces.
+      options: --init --privileged
     steps:
       - uses: actions/checkout@v5
         with:
@@ -48,4 +73,9 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       # Tests call `npm pack --ignore-scripts`, with which npm 10 would still rebuild lib/ under other tests.
       - run: npm install --global npm@11
-      - run: bash .ci/run
+      # These parts install programs from conda-forge.
+      - if: contains(fromJSON('["discovery", "traces", "packages"]'), matrix.part)
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: bash .ci/run ${{ matrix.part != 'gate' && format('--full {0}', matrix.part) || '' }}

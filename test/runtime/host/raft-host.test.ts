@@ -110,7 +110,9 @@ slowTest(
   "a node keeps running when its log lines cannot be written, as on a full disk",
   async () => {
     // Its stderr is open for reading only.
-    expect(await shown("mute", { within: ["sh", "-c", 'exec "$@" 2< "$0"', CHILD] })).toEqual([1, 2, 3]);
+    expect(await shown("mute", { within: ["sh", "-c", 'exec "$@" 2< "$0"', CHILD] })).toEqual([
+      1, 2, 3,
+    ]);
   },
 );
 
