@@ -395,7 +395,11 @@ describe("faults of the database", () => {
       "delete from raftwork.log where idx < 3",
     ]) {
       await query(url, damage);
-      await expect(open(url)).rejects.toMatchObject({ code: "ERR_DATABASE_LOST_COMMITS" });
+      // The node stops before that entry. A later read would notice it too, but only after it was applied.
+      await expect(open(url)).rejects.toMatchObject({
+        code: "ERR_DATABASE_LOST_COMMITS",
+        message: expect.stringContaining("the next entry is missing"),
+      });
     }
   });
 });

@@ -48,6 +48,30 @@ test("a time that overlaps an earlier run is skipped; a manually triggered run d
   expect((await timesOf(runtime)).at(-1)).toBe("hourly/2026-01-01T05:00:00Z");
 });
 
+test("a paused schedule stays paused when it continues as new", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [report], historyEventsMax: 40 });
+  const hourly = await runtime.schedule(report, { scheduleId: "h", every: "1h", input: "1m" });
+  await hourly.pause();
+  for (let count = 0; count < 10; count += 1) {
+    await hourly.trigger();
+    await runtime.sleep("2m");
+  }
+  expect((await runtime.getRun("schedule:h").describe()).runNumber).toBeGreaterThan(1);
+  await runtime.sleep("3h");
+  expect((await timesOf(runtime)).filter((id) => !id.includes("triggered"))).toEqual([]);
+});
+
+test("the times of a pause are not caught up after it", async () => {
+  await using runtime = await TestRuntime.open({ workflows: [report] });
+  const options = { scheduleId: "h", every: "1h", catchUp: "24h", input: "1m" } as const;
+  const hourly = await runtime.schedule(report, options);
+  await hourly.pause();
+  await runtime.sleep("2.5h");
+  await hourly.resume();
+  await runtime.sleep("1h");
+  expect(await timesOf(runtime)).toEqual(["h/2026-01-01T03:00:00Z"]);
+});
+
 test("scheduled runs have their attributes, and the schedule's own run is omitted from listings", async () => {
   await using runtime = await TestRuntime.open({ workflows: [report] });
   const start = { attributes: { by: "schedule" }, runTimeout: "30s" } as const;
