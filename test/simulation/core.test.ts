@@ -1,35 +1,14 @@
-// Goal: whole groups of cores keep every guarantee under faults. Method: a few dozen short seeds of the simulator, each with all checkers
-// on and a healing phase; `npm run sim` runs more and longer ones.
+// Goal: the core simulator does real work, and a seed decides all of it. Method: a few short seeds and many plans; fixed-seeds.test.ts runs
+// seeds with faults.
 import { describe, expect, test } from "vitest";
 import { FAULTS, planOf } from "./core/plan.ts";
 import { runSeed } from "./core/run-seed.ts";
-
-const SMOKE = Array.from({ length: 48 }, (_, at) => at + 1);
-
-/** Seeds that break when a planted bug is in: what it takes to see it is in them, and few others have it. */
-const FOUND = [
-  { seed: 282, bug: "elected by either half" },
-  { seed: 338, bug: "refusals tell no commit" },
-  { seed: 371, bug: "transfer never given up" },
-  { seed: 388, bug: "replaced entries not written again" },
-  { seed: 109, bug: "reads without a quorum" },
-  { seed: 62, bug: "reads before the first own commit" },
-  { seed: 45, bug: "removed leader counts itself" },
-];
 
 function expectGood(result: ReturnType<typeof runSeed>): void {
   expect(result.isGood ? "" : result.report).toBe("");
 }
 
 describe("groups of cores", () => {
-  test.each(SMOKE)("keep every guarantee and recover (SEED=%d)", (seed) => {
-    expectGood(runSeed({ seed, events: 4000 }));
-  });
-
-  test.each(FOUND)("have no bug of the kind: $bug (SEED=$seed)", ({ seed }) => {
-    expectGood(runSeed({ seed, events: 5000 }));
-  });
-
   test("commit, elect and answer, so a seed does real work", () => {
     const result = runSeed({ seed: 5, events: 10_000, without: FAULTS });
     if (!result.isGood) throw new Error(result.report);

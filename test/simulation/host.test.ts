@@ -1,33 +1,19 @@
-// Goal: whole nodes keep their guarantees under any faults. Method: the host simulator (host/simulation.ts); `npm run sim:host` runs many
-// more seeds.
+// Goal: whole nodes keep their guarantees under any faults. Method: the host simulator (host/simulation.ts); fixed-seeds.test.ts runs
+// its seeds without learners.
 import { describe, expect, test } from "vitest";
 import { IS_SLOW, slowTest, some } from "../support/suite.ts";
 import { FAULTS, planOf } from "./host/plan.ts";
 import { runHostSeed } from "./host/run-seed.ts";
 import { HOST_SCENARIOS } from "./host/scenarios/scenarios.ts";
-
-/** Fewer than a command line runs, so that the suite stays quick. */
-const SEEDS = 8;
-/**
- * Seeds that once failed: a node whose disk failed while it took another one in could not be closed; a step that had waited for
- * contact began at its first attempt again; nodes that had moved were not found; a run's end was compared with that of a function which had
- * not seen its last signal; a node that led while it closed left a timer behind. They change with every new draw in a plan.
- */
-const FOUND = [69, 82, 214, 483, 582, 9168, 20108];
+import * as steps from "./host/scenarios/steps.ts";
 
 describe("clusters of whole nodes", () => {
-  test.each(IS_SLOW ? [...Array.from({ length: SEEDS }, (_, at) => at + 1), ...FOUND] : [1])(
-    "keep their guarantees (SEED=%d)",
-    async (seed) => {
-      const result = await runHostSeed({ seed });
+  for (const seed of some([1, 2, 3, 4], 1)) {
+    slowTest(`keep their guarantees with learners (SEED=${seed})`, async () => {
+      const result = await runHostSeed({ seed, hasLearners: true });
       expect(result.isGood ? "" : result.report).toBe("");
-    },
-  );
-
-  test.each(some([1, 2, 3, 4], 1))("keep them with learners (SEED=%d)", async (seed) => {
-    const result = await runHostSeed({ seed, hasLearners: true });
-    expect(result.isGood ? "" : result.report).toBe("");
-  });
+    });
+  }
 
   slowTest("a seed is deterministic", async () => {
     const [one, other] = [await runHostSeed({ seed: 12 }), await runHostSeed({ seed: 12 })];
@@ -53,7 +39,10 @@ describe("clusters of whole nodes", () => {
 });
 
 describe("scenarios of the host", () => {
-  test.each([...HOST_SCENARIOS])("%s", async (_name, play) => {
+  const costly = new Set(Object.values(steps));
+  const chosen = [...HOST_SCENARIOS].filter(([, play]) => IS_SLOW || !costly.has(play));
+
+  test.each(chosen)("%s", async (_name, play) => {
     await expect(play()).resolves.toBeUndefined();
   });
 });

@@ -2,21 +2,21 @@
 // `npm run sim:one-node` runs many more seeds.
 import { describe, expect, test } from "vitest";
 import { CRASH_POINTS } from "../../src/storage/memory-disk.ts";
-import { cases, range, slowTest } from "../support/suite.ts";
+import { fullTest, IS_FULL, IS_SLOW, range } from "../support/suite.ts";
 import { runSeed, type SeedReport } from "./one-node.ts";
 
-const SEEDS = 100;
+const SEEDS = IS_FULL ? 100 : 20;
 
 describe("one node that crashes repeatedly", () => {
   const reports: SeedReport[] = [];
 
-  test.each(range(cases(SEEDS)))("loses nothing (SEED=%d)", async (seed) => {
+  test.each(range(IS_SLOW ? SEEDS : 2))("loses nothing (SEED=%d)", async (seed) => {
     const report = await runSeed(seed);
     reports.push(report);
     expect(report.violations).toEqual([]);
   });
 
-  slowTest("these seeds covered every kind of crash point, and ran steps", () => {
+  fullTest("these seeds covered every kind of crash point, and ran steps", () => {
     const points = new Set(reports.flatMap(({ crashPoints }) => crashPoints));
     for (const point of CRASH_POINTS) {
       expect(points).toContain(`database:${point}`);

@@ -6,7 +6,7 @@ import { Disk } from "./core/disk.ts";
 import { CheckpointQueue, EVENT } from "./core/event-queue.ts";
 import { encodeOperation, Machine, type Operation } from "./core/machine.ts";
 import { randomFor } from "./core/random.ts";
-import { applyPatch } from "./mutants/build.ts";
+import { applyPatch } from "./mutants/mutant.ts";
 
 describe("the event queue", () => {
   test("returns events by time, then in insertion order (SEED=7)", () => {

@@ -2,8 +2,8 @@
 export const KNOWN_EVENTS = 5000;
 
 /**
- * Seeds that have caught a planted bug, by the mutant's name: tried before all others. `npm run sim:mutants -- --search --seeds` prints them. One
- * that does not see its bug any more costs a second; the search then begins with the first seed.
+ * The seed that catches each planted bug, by the mutant's name. The gate runs them on the real sources. `npm run sim:mutants` fails if
+ * one does not catch its bug, and prints one that does.
  */
 export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "acknowledged before written": 1,

@@ -2,6 +2,7 @@
 import { DURABILITY_MUTANTS } from "./durability.ts";
 import { ELECTION_MUTANTS } from "./elections.ts";
 import { ENTITY_MUTANTS } from "./entities.ts";
+import { FEATURE_MUTANTS } from "./features.ts";
 import { HOST_MUTANTS } from "./host.ts";
 import { JOURNAL_MUTANTS } from "./journal.ts";
 import { MEMBERSHIP_MUTANTS } from "./membership.ts";
@@ -22,4 +23,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...STATE_MUTANTS,
   ...PROGRAM_MUTANTS,
   ...ENTITY_MUTANTS,
+  ...FEATURE_MUTANTS,
 ];

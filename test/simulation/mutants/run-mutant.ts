@@ -1,102 +1,67 @@
-/** Plants one bug and sees what becomes of it, in a process of its own: it may never end. */
+/** Plants one bug and runs what is to catch it, in a process of its own: it may never end. */
 import { execFile } from "node:child_process";
-import { buildPatched, ROOT } from "./build.ts";
-import type { Mutant } from "./mutant.ts";
+import type { BuildFolder } from "./build.ts";
+import { type Ended, type Fate, fateByScenario, fateBySeeds, fateByTest } from "./fate.ts";
+import { KNOWN_EVENTS, KNOWN_SEEDS } from "./known-seeds.ts";
+import { type Mutant, type NamedTest, type Patch, ROOT } from "./mutant.ts";
+import { fileOf, patternOf } from "./named-test.ts";
 
-/** How long and how to look for it. */
-export interface Effort {
-  readonly seconds: number;
-  readonly events: number;
-  readonly from: number;
-  /** Seeds that are tried first, by the mutant's name. */
-  readonly knownSeeds?: Readonly<Record<string, number>>;
-}
-
-/** How a mutant fared. */
-export interface Fate {
-  readonly isCaught: boolean;
-  /** Seeds it took, or that were run in vain; 0 for scenarios. */
-  readonly seeds: number;
-  /** The seed that saw it. */
-  readonly seed?: number;
-  /** What caught it, or what went wrong instead. */
-  readonly by: string;
-}
-
-/** What a process that has ended leaves. */
-interface Ended {
-  /** Null when it was ended by a signal, as one is that takes too long. */
-  readonly code: number | null;
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Longer than any seed takes. */
-const TIMEOUT_MS = 20_000;
+/** Longer than any seed or scenario takes on a busy machine. */
+const TIMEOUT_MS = 120_000;
+/** Longer than the timeouts of vitest, after which a test file still stops its servers. */
+const TEST_TIMEOUT_MS = 900_000;
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
+/** The options must be those of fixed-seeds.test.ts. */
+const SIMULATORS = {
+  core: { entry: "test/simulation/core-main.ts", options: ["--events", String(KNOWN_EVENTS)] },
+  host: { entry: "test/simulation/host-main.ts", options: [] },
+  programs: { entry: "test/programs/main.ts", options: ["--brief"] },
+};
 
-/** Rejects when it cannot be planted. */
-export async function fateOf(mutant: Mutant, effort: Effort): Promise<Fate> {
-  return mutant.scenario === undefined
-    ? simulate(mutant, effort)
-    : playScenario(mutant, mutant.scenario);
-}
-
-/** Runs the seed that is known to see the bug, and when it does not any more, all from the first on. */
-async function simulate(mutant: Mutant, effort: Effort): Promise<Fate> {
-  const { name, patches, simulator = "core" } = mutant;
-  const entry =
-    simulator === "programs" ? "test/programs/main.ts" : `test/simulation/${simulator}-main.ts`;
-  const script = buildPatched({ name: folderOf(name), entry, patches });
-  const options = { core: ["--events", String(effort.events)], host: [], programs: ["--brief"] }[
-    simulator
-  ];
-  const known = effort.knownSeeds?.[name];
-  if (known !== undefined) {
-    const args = ["--seed", String(known), ...options];
-    const fate = fateBy(await run(script, args, effort.seconds * 1000 + TIMEOUT_MS), known);
-    if (fate.isCaught) return fate;
+/** Runs a mutant's test, scenario or known seed, as the gate does on the real sources. Rejects when the bug cannot be planted. */
+export async function fateOf(mutant: Mutant, folder: BuildFolder): Promise<Fate> {
+  const { name, patches, scenario, test, simulator = "core" } = mutant;
+  if (test !== undefined) {
+    return fateByTest({ real: await runTest(test, []), patched: await runTest(test, patches) });
   }
-  const { seconds, from } = effort;
-  const args = ["--seconds", String(seconds), "--from", String(from), ...options];
-  return fateBy(await run(script, args, seconds * 1000 + TIMEOUT_MS), from);
-}
-
-function fateBy({ code, stdout, stderr }: Ended, from: number): Fate {
-  const failed = /^seed (\d+) failed: (?:Violation: )?([^\n]*)/m.exec(stderr);
-  if (failed?.[1] !== undefined) {
-    const seed = Number(failed[1]);
-    return { isCaught: true, seeds: seed - from + 1, seed, by: (failed[2] ?? "").slice(0, 90) };
+  if (scenario !== undefined) {
+    const entry = `test/simulation/${simulator === "host" ? "host/" : ""}scenarios/main.ts`;
+    return fateByScenario(await run([folder.build(entry, patches), scenario], TIMEOUT_MS));
   }
-  if (code === null) return { isCaught: true, seeds: 0, by: "it does not end" };
-  const ran = /^(\d+) seeds/m.exec(stdout);
-  return { isCaught: false, seeds: Number(ran?.[1] ?? 0), by: stderr.slice(0, 300) };
+  const seed = KNOWN_SEEDS[name];
+  if (seed === undefined) return { isCaught: false, by: "it has no known seed" };
+  const { entry, options } = SIMULATORS[simulator];
+  const args = [folder.build(entry, patches), "--seed", String(seed), ...options];
+  return fateBySeeds(await run(args, TIMEOUT_MS));
 }
 
-async function playScenario(mutant: Mutant, scenario: string): Promise<Fate> {
-  const { name, patches, simulator } = mutant;
-  const folder = simulator === "host" ? "host/scenarios" : "scenarios";
-  const entry = `test/simulation/${folder}/main.ts`;
-  const script = buildPatched({ name: `${folderOf(name)}-scenario`, entry, patches });
-  const { code, stderr } = await run(script, [scenario], TIMEOUT_MS);
-  const isCaught = code === 1 && stderr.includes("scenario failed:");
-  return { isCaught, seeds: 0, by: isCaught ? `"${scenario}"` : stderr.slice(0, 300) };
+/** Runs the seeds of a mutant's simulator until one catches it. */
+export async function search(
+  { patches, simulator = "core" }: Mutant,
+  folder: BuildFolder,
+  { from, seconds }: { readonly from: number; readonly seconds: number },
+): Promise<Fate> {
+  const { entry, options } = SIMULATORS[simulator];
+  const range = ["--from", String(from), "--seconds", String(seconds)];
+  const args = [folder.build(entry, patches), ...range, ...options];
+  return fateBySeeds(await run(args, seconds * 1000 + TIMEOUT_MS));
 }
 
-function run(script: string, args: readonly string[], timeout: number): Promise<Ended> {
-  const options = { cwd: ROOT, timeout, maxBuffer: OUTPUT_BYTES_MAX } as const;
+function runTest(test: NamedTest, patches: readonly Patch[]): Promise<Ended> {
+  const config = ["--config", "test/simulation/mutants/vitest.config.ts", "--mode", "slow"];
+  const chosen = [fileOf(test), "--testNamePattern", patternOf(test)];
+  const args = ["node_modules/vitest/vitest.mjs", "run", ...config, ...chosen];
+  return run(args, TEST_TIMEOUT_MS, { PATCHES: JSON.stringify(patches) });
+}
+
+function run(args: readonly string[], timeout: number, variables = {}): Promise<Ended> {
+  // The gate has none of these.
+  const { RAFTWORK_FULL: _full, SEED: _seed, SEEDS: _seeds, ...inherited } = process.env;
+  const env = { ...inherited, ...variables };
+  const options = { cwd: ROOT, env, timeout, maxBuffer: OUTPUT_BYTES_MAX };
   return new Promise((resolve) => {
-    const child = execFile(
-      process.execPath,
-      [script, ...args],
-      options,
-      (_error, stdout, stderr) => {
-        resolve({ code: child.exitCode, stdout, stderr });
-      },
-    );
+    const child = execFile(process.execPath, args, options, (_error, stdout, stderr) => {
+      resolve({ code: child.exitCode, stdout, stderr });
+    });
   });
-}
-
-function folderOf(name: string): string {
-  return name.replaceAll(/[^a-z0-9]+/g, "-");
 }

@@ -1,0 +1,118 @@
+/** Planted bugs in graphs, schedules, PostgreSQL and the server. No simulator covers them, so each names the test that catches it. */
+import { type Mutant, mutant } from "./mutant.ts";
+
+const INTERPRETER = "src/graph/interpreter.ts";
+const SCHEDULE = "src/schedules/schedule-run.ts";
+const POSTGRES_LOG = "src/postgres/log.ts";
+const APP = "src/server/app.ts";
+
+export const FEATURE_MUTANTS: readonly Mutant[] = [
+  mutant("graphs: compensations not carried", "a long graph fails, and refunds only its last run", {
+    file: INTERPRETER,
+    original: "if (node !== undefined) this.#done.push({ ...one, node });",
+    replacement: "",
+    test: {
+      file: "test/graph/renewal",
+      name: "the work of earlier runs is compensated when the last run fails",
+    },
+  }),
+  mutant("graphs: keys not carried", "a deduplicated node runs again after continue-as-new", {
+    file: INTERPRETER,
+    original: "this.#keys = new Set(renewal?.keys);",
+    replacement: "this.#keys = new Set();",
+    test: {
+      file: "test/graph/renewal",
+      name: "loops, delays, keys, joins, dead letters and compensations survive continue-as-new",
+    },
+  }),
+  mutant("graphs: retry gets a new key", "a dead letter that timed out charges twice", {
+    file: INTERPRETER,
+    original: "item.keys = new Map(item.keys);",
+    replacement: "item.keys = new Map();",
+    test: { file: "test/graph/retried-nodes", name: "a node that $name uses $charges keys" },
+  }),
+  mutant("schedules: pause not carried", "a paused schedule resumes when it continues as new", {
+    file: SCHEDULE,
+    original: "this.#pause = state?.pause ?? null;",
+    replacement: "this.#pause = null;",
+    test: {
+      file: "test/schedules/schedules",
+      name: "a paused schedule stays paused when it continues as new",
+    },
+  }),
+  mutant("schedules: resume catches up", "all times of a pause run at once", {
+    file: SCHEDULE,
+    original: "else this.#progress = afterResume(this.#progress, ctx.now());",
+    replacement: "",
+    test: {
+      file: "test/schedules/schedules",
+      name: "the times of a pause are not caught up after it",
+    },
+  }),
+  mutant("schedules: started times not carried", "a backfill repeats the runs that were deleted", {
+    file: SCHEDULE,
+    original: "this.#started = started ?? [];",
+    replacement: "this.#started = [];",
+    test: {
+      file: "test/schedules/schedule-rules",
+      name: "fills the gaps of pauses, outages and overlaps once, even after the runs were deleted",
+    },
+  }),
+  mutant("postgres: commit not synchronous", "a crash of the database loses acknowledged steps", {
+    file: POSTGRES_LOG,
+    original: 'import { DURABLY } from "./database.ts";',
+    replacement: 'const DURABLY = "true";',
+    test: {
+      file: "test/postgres/log",
+      name: "commits are synchronous although the database's default is not",
+    },
+  }),
+  mutant("postgres: hash not checked", "a node applies a log with a changed or missing entry", {
+    file: POSTGRES_LOG,
+    original: "if (!row.hash.equals(entry.hash))",
+    replacement: "if (row.hash.length !== entry.hash.length)",
+    test: {
+      file: "test/postgres/log",
+      name: "a new node refuses a log with a changed or missing entry",
+    },
+  }),
+  mutant("postgres: a key for each attempt", "a retried transaction writes twice", {
+    file: "src/postgres/transactions.ts",
+    original: "const key = call.step.idempotencyKey + ",
+    replacement: "const key = call.step.idempotencyKey + call.step.attempt + ",
+    test: {
+      file: "test/postgres/transactions",
+      name: "returns the stored result %o and writes nothing",
+    },
+  }),
+  mutant("server: any role operates", "a token for reading terminates runs", {
+    file: APP,
+    original: "checkRole(caller, route.role);",
+    replacement: 'checkRole(caller, route.role === "operate" ? "read" : route.role);',
+    test: { file: "test/server/access", name: "as %s" },
+  }),
+  mutant("server: origin not checked", "another site changes runs through a user's browser", {
+    file: "src/server/access/access.ts",
+    original: "if (isAuthenticated && this.corsOrigin(request) !== null) return;",
+    replacement: "if (isAuthenticated) return;",
+    test: {
+      file: "test/server/cors",
+      name: "another origin gets no permission, and changes nothing",
+    },
+  }),
+  mutant("server: key header ignored", "a request that is sent again takes effect twice", {
+    file: APP,
+    original: ' ?? request.headers.get("idempotency-key");',
+    replacement: " ?? null;",
+    test: {
+      file: "test/server/promises",
+      name: "only an operator resolves a promise, once per request and within its schema",
+    },
+  }),
+  mutant("server: preview of a hidden value", "a reader sees the start of every large input", {
+    file: "src/http/values.ts",
+    original: "bytes <= bytesMax || view.areHidden || ",
+    replacement: "bytes <= bytesMax || ",
+    test: { file: "test/server/large-runs", name: "a preview reveals nothing of hidden values" },
+  }),
+];
