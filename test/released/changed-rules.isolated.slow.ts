@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { expect, test, vi } from "vitest";
 import { type ReplayRules, rulesOf } from "../../src/model/base/replay-rules.ts";
-import { programsOf, replayed } from "./histories/corpus.ts";
+import { programsOf, RECORDINGS, type RecordedProgram, replayed } from "./histories/corpus.ts";
 
 const changed = vi.hoisted(() => ({ rules: {} }));
 
@@ -17,45 +17,70 @@ vi.mock("../../src/model/base/replay-rules.ts", async (importOriginal) => {
   };
 });
 
-/** By version of the rules. The rare situations come first. */
-const PROGRAMS = ["2742880", "eb20337d", "19fd193e"].map((commit) =>
-  programsOf(commit).toReversed(),
+/** By version of the rules. */
+const COMMITS = ["2742880", "eb20337d", "19fd193e", "89263839"];
+
+/**
+ * The rules that act in the replay of a workflow or a graph; docs/internals/releases.md lists the others. Each has the seed of a program that
+ * notices it in the version before its own, and in its own. The search starts there. Null: no history of that version can notice it.
+ */
+const SEEDS: Partial<Record<keyof ReplayRules, readonly [number | null, number]>> = {
+  tracksListeners: [296, 952],
+  encodesResultLast: [263, 1069],
+  timeoutHasNoCause: [300, 1090],
+  ordersEarlyMessages: [296, 1093],
+  readsOwnAssignments: [1095, 1095],
+  freesFailedVariable: [1089, 1089],
+  waitsForCleanUp: [1099, 1099],
+  cutsOffCancelledScopes: [1096, 1096],
+  answersMarkersFirst: [1081, 1098],
+  tracksAllRaces: [1084, 1091],
+  mergesGraphState: [1067, 1067],
+  gatesGraphNodes: [3012, 3012],
+  // 19fd193e cannot put an update into the start of a run.
+  refusesUnknownUpdates: [null, 2044],
+  drainsEndedScopes: [2016, 2016],
+  undoesLargeGraphs: [2109, 2109],
+  reachesLastHandlers: [2005, 2005],
+  keepsEarlierShields: [2018, 2018],
+  acceptsLongDurations: [2029, 2029],
+  keepsRetriedKeys: [2025, 2025],
+  defersHeldRetries: [2019, 2019],
+};
+
+const PROGRAMS = COMMITS.map((commit) =>
+  RECORDINGS.filter((name) => name.startsWith(commit)).flatMap(programsOf),
 );
 
-/** The rules that act in the replay of a workflow or a defined graph. Not `validatesEarlyUpdates`, whose verdict is in the history. */
-const RULES: readonly (keyof ReplayRules)[] = [
-  "tracksListeners",
-  "encodesResultLast",
-  "timeoutHasNoCause",
-  "ordersEarlyMessages",
-  "readsOwnAssignments",
-  "freesFailedVariable",
-  "waitsForCleanUp",
-  "cutsOffCancelledScopes",
-  "answersMarkersFirst",
-  "tracksAllRaces",
-  "mergesGraphState",
-];
-
-const CHANGES = RULES.flatMap((rule) => {
-  const since = PROGRAMS.findIndex((_, version) => rulesOf(version)[rule]);
-  return [since - 1, since].map((version) => ({ rule, version, isOn: version < since }));
+const CHANGES = Object.entries(SEEDS).flatMap(([rule, seeds]) => {
+  const since = COMMITS.findIndex((_, version) => rulesOf(version)[rule as keyof ReplayRules]);
+  return seeds.flatMap((seed, at) =>
+    seed === null ? [] : [{ rule, seed, version: since - 1 + at, isOn: at === 0 }],
+  );
 });
 
-/** Returns the seed of the first program that replays differently; null if none does. */
-async function firstDifferent(version: number): Promise<number | null> {
-  for (const program of PROGRAMS[version] ?? []) {
-    for (const run of program.runs) {
-      if (!isDeepStrictEqual(await replayed(program, run), run.seen)) return program.seed;
-    }
+async function differs(program: RecordedProgram): Promise<boolean> {
+  for (const run of program.runs) {
+    if (!isDeepStrictEqual(await replayed(program, run), run.seen)) return true;
   }
-  return null;
+  return false;
+}
+
+/** Returns the first program that replays differently, trying that of `seed` and then the rare situations first. */
+async function firstDifferent(version: number, seed: number): Promise<RecordedProgram> {
+  const all = PROGRAMS[version] ?? [];
+  for (const program of [...all.filter((one) => one.seed === seed), ...all.toReversed()]) {
+    if (await differs(program)) return program;
+  }
+  throw new Error("every history replays as it was recorded");
 }
 
 test.each(CHANGES)(
   "a history of rules $version replays differently if $rule is $isOn",
-  async ({ rule, version, isOn }) => {
+  async ({ rule, seed, version, isOn }) => {
     changed.rules = { [rule]: isOn };
-    expect(await firstDifferent(version)).not.toBeNull();
+    const program = await firstDifferent(version, seed);
+    changed.rules = {};
+    expect(await differs(program), `program ${program.seed} with its own rules`).toBe(false);
   },
 );

@@ -6,7 +6,9 @@ import * as testing from "raftwork/testing";
 
 interface RecordedRun {
   readonly workflowName: string;
-  /** What the release saw in its own replay. */
+  /** Numbers of events after which the history is cut off and replayed again. */
+  readonly cuts: readonly number[];
+  /** What the release saw in its own replay. It ends with one line for each cut. */
   readonly seen: readonly string[];
 }
 
@@ -22,24 +24,25 @@ const { replay } = (await import(new URL("replay.mjs", FOLDER).href)) as {
   replay: (build: object, root: object, run: RecordedRun) => Promise<string[]>;
 };
 
-/** Named `COMMIT-FIRST_SEED.json.br`. */
-const FILES = readdirSync(FOLDER)
-  .filter((name) => name.endsWith(".json.br"))
+const SUFFIX = ".json.br";
+
+/** The recordings, named `COMMIT-FIRST_SEED`. */
+export const RECORDINGS: readonly string[] = readdirSync(FOLDER)
+  .filter((name) => name.endsWith(SUFFIX))
+  .map((name) => name.slice(0, -SUFFIX.length))
   .toSorted();
 
-/** The releases that have a recording. */
-export const COMMITS: readonly string[] = [
-  ...new Set(FILES.map((name) => name.replace(/-.*/, ""))),
-];
-
-export function programsOf(commit: string): RecordedProgram[] {
-  return FILES.filter((name) => name.startsWith(commit)).flatMap((name) => {
-    const packed = readFileSync(new URL(name, FOLDER));
-    return JSON.parse(brotliDecompressSync(packed).toString()) as RecordedProgram[];
-  });
+export function programsOf(recording: string): RecordedProgram[] {
+  const packed = readFileSync(new URL(recording + SUFFIX, FOLDER));
+  return JSON.parse(brotliDecompressSync(packed).toString()) as RecordedProgram[];
 }
 
 /** Returns what a replay sees today, or its error. */
 export function replayed({ root }: RecordedProgram, run: RecordedRun): Promise<string[]> {
   return replay({ raftwork, testing }, root, run).catch((error: unknown) => [String(error)]);
+}
+
+/** Returns a run that is only replayed whole, which costs less than a third. */
+export function withoutCuts(run: RecordedRun): RecordedRun {
+  return { ...run, cuts: [], seen: run.seen.slice(0, run.seen.length - run.cuts.length) };
 }

@@ -154,11 +154,13 @@ function addDeployment(program) {
   program.actions.splice(below(program.actions.length + 1), 0, { type: "deploy", ...when() });
 }
 
+const sleep = (ms) => ({ type: "sleep", ms });
+const caught = (one, cleanUp) => ({ type: "try", body: [one], cleanUp });
+const act = (type) => ({ type, afterMs: oneOf(30, 100, 200) });
+const step = (options) => ({ type: "step", ms: oneOf(10, 100, 400), ...options });
+
 /** Blocks and actions for situations that the grammar seldom draws. */
 function rareSituation() {
-  const sleep = (ms) => ({ type: "sleep", ms });
-  const caught = (one, cleanUp) => ({ type: "try", body: [one], cleanUp });
-  const act = (type) => ({ type, afterMs: oneOf(30, 100, 200) });
   const undoFails = { type: "step", ms: 10, undo: "compensate", undoFails: "always" };
   const failingSaga = { type: "saga", body: [undoFails, { type: "throw" }] };
   return oneOf(
@@ -176,9 +178,109 @@ function rareSituation() {
   );
 }
 
-/** Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a workflow starts with a rare situation. */
+/** A workflow that starts with `first`, and is provoked before the random actions. */
+function startingWith(first, provoking, options) {
+  const root = { ...workflow(), queued: undefined, handlersAfterMs: undefined, ...options };
+  root.body = [first, block(2)];
+  return { root, actions: [...provoking, ...actions()] };
+}
+
+/** A graph whose failed nodes are retried and discarded, also during a pause. */
+function withDeadLetters(root) {
+  const steering = () =>
+    oneOf(["retryNode"], ["discardNode"], ["pause", "retryNode", "discardNode", "resume"]);
+  const types = [...list(1, 3, steering).flat(), oneOf("cancel", "cancel", "crash", "discardNode")];
+  const provoking = types.map((type) => ({ type, afterMs: oneOf(200, 900) }));
+  return { root: { ...root, deadLetters: true }, actions: [...provoking, ...actions()] };
+}
+
+/** A graph in which some nodes have a compensation and one of these results. */
+function graphWith(...results) {
+  const root = graph(1);
+  for (const part of flatten(root)) {
+    if (part.type !== "node" || below(2) === 0) continue;
+    Object.assign(part, { undo: "compensate", result: oneOf(...results) });
+  }
+  return root;
+}
+
+/** A handler that sleeps while its run continues as new, and gets a further message or a cancellation. */
+function lastHandlers() {
+  const early = { type: "deposit", afterMs: 30 };
+  const late = [{ type: oneOf("cancel", "deposit"), afterMs: 300 }, act("cancel")];
+  const options = { continues: true, continuesLate: maybe(50, true), onDeposit: [sleep(2000)] };
+  const program = startingWith(sleep(100), [early, ...late], options);
+  program.root.body.pop();
+  return program;
+}
+
+/** A step fails until a fork repairs it, while another branch and the code after the failure call further steps. */
+function failureToRepair() {
+  const later = step({ afterFailure: maybe(70, "repeat", "keep") });
+  const branches = [step({ fails: "untilFork" }), { type: "sequence", body: [step(), step()] }];
+  const failing = { ...caught({ type: "all", body: branches }, [later]), rethrows: true };
+  return startingWith(failing, [{ type: "fork" }]);
+}
+
+/** Programs for the places where replay rules 3 differ from rules 2, and for the calls that came with them. */
+function rules3Program() {
+  const serve = () => ({
+    type: "serve",
+    timeoutMs: maybe(20, 120),
+    body: [sleep(250)],
+    onNote: [step({ ms: 400 })],
+  });
+  const shielded = () => ({ type: "scope", shield: true, body: [step({ ms: 400 }), step()] });
+  const fails = () => ({
+    type: "sequence",
+    body: [step({ undo: "compensate" }), leaf(true), { type: "throw" }],
+  });
+  const saga = () => ({ type: "saga", body: [{ type: "all", body: [shielded(), fails()] }] });
+  const marker = () => ({ type: "isPatched", old: [sleep(500)], body: [block(1)] });
+  const early = () => ({ startsWithUpdate: true, startDelayMs: maybe(50, 200) });
+  const long = () => ({ type: "sequence", body: [caught(sleep("1 second")), step()] });
+  return weighted(
+    [2, () => startingWith(caught(serve()), [{ ...act("note"), times: 3 }])],
+    [2, () => startingWith(caught(saga()), [])],
+    [2, lastHandlers],
+    [2, () => ({ ...startingWith(step(), [], { handlersAfterMs: maybe(70, 200) }), ...early() })],
+    [1, () => startingWith(long(), [{ type: "yes", afterMs: 2000 }])],
+    [1, () => startingWith({ type: "all", body: [marker(), step()] }, [act("deploy")])],
+    [2, failureToRepair],
+    [2, () => ({ root: graphWith("large", "invalid"), actions: actions() })],
+    [4, () => withDeadLetters(graphWith("refused", "invalid"))],
+  );
+}
+
+/** A graph of nodes that are registered one by one. They have no flows, error edges or compensations. */
+function registeredProgram() {
+  const node = (depth) => ({
+    type: "node",
+    ...work(false),
+    delayMs: maybe(15, 50, 300),
+    priority: maybe(10, 1, 2),
+    waits: maybe(40, true),
+    result: maybe(30, "globalState", "globalState", "invalid"),
+    next: depth === 0 ? undefined : list(0, 2, () => node(depth - 1)),
+  });
+  const next = list(1, 3, () => node(2));
+  const root = { type: "graph", registered: true, long: maybe(8, true), next };
+  return below(2) === 0 ? withDeadLetters(root) : { root, actions: actions() };
+}
+
+/**
+ * Returns the program of a seed. Each part of its root has a unique `name`. From seed 1001 on, a workflow starts with a rare situation; from
+ * 2001 on, programs are about replay rules 3; from 3001 on, they are graphs of registered nodes.
+ */
 export function programOf(seed) {
   state = Math.imul(seed, 0x9e3779b1);
+  const draw = [generalProgram, generalProgram, rules3Program, registeredProgram];
+  const program = draw[Math.floor((seed - 1) / 1000)](seed);
+  for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;
+  return JSON.parse(JSON.stringify(program));
+}
+
+function generalProgram(seed) {
   const program = {
     startDelayMs: maybe(8, 200),
     runTimeoutMs: maybe(4, 150, 600),
@@ -192,6 +294,5 @@ export function programOf(seed) {
     program.root.body.unshift(first);
     program.actions.unshift(...provoking);
   }
-  for (const [at, part] of flatten(program.root).entries()) part.name = `${part.type}${at}`;
-  return JSON.parse(JSON.stringify(program));
+  return program;
 }

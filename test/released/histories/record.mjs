@@ -63,7 +63,7 @@ class Driver {
   #messages = 0;
 
   /** Returns the names and the histories of the runs. */
-  async run({ root, actions, startDelayMs, runTimeoutMs }, seed) {
+  async run({ root, actions, startDelayMs, runTimeoutMs, startsWithUpdate }, seed) {
     const world = this.#world;
     const oldCode = new Workflows(raftwork, root, { world, isNewCode: false });
     this.#newCode = new Workflows(raftwork, root, { world });
@@ -77,7 +77,14 @@ class Driver {
     });
     this.#runtime = world.runtime = runtime;
     const options = { workflowId: "main", startDelay: startDelayMs, runTimeout: runTimeoutMs };
-    await runtime.startWorkflow(...oldCode.startOf(root), options);
+    const [definition, input] = oldCode.startOf(root);
+    if (root.registered) await oldCode.startRegistered(runtime, root, options);
+    else if (startsWithUpdate) {
+      // The run may refuse the update, or never answer it.
+      const answer = runtime.updateWithStart(definition, { ...options, input }, "withdraw", 0);
+      void answer.catch(() => {});
+      await runtime.sleep(5);
+    } else await runtime.startWorkflow(definition, input, options);
     this.#root = runtime.getRun("main");
     for (const action of actions) {
       if (action.type === "fork") await this.#end();
@@ -115,6 +122,11 @@ class Driver {
       if (["completed", "running"].includes((await root.describe()).status)) return;
       this.#world.hasForked = true;
       await root.fork(resumes && { children: "resume" }).catch(unless("ForkRefusedError"));
+    } else if (type === "retryNode" || type === "discardNode") {
+      const { status, deadLetters } = await this.#runtime.graph.getRun("main").getStatus();
+      // The run may end meanwhile.
+      const ids = status === "running" ? deadLetters.map(({ id }) => id) : [];
+      await Promise.allSettled(ids.map((id) => root.signal(type, id)));
     } else {
       const send = () => root[type === "withdraw" ? "update" : "signal"](type, ++this.#messages);
       // The run may have ended, or refuse the message.
@@ -153,6 +165,7 @@ const LACKING = {
     },
   },
   eb20337d: { options: ["exclusive", "resumes"] },
+  "19fd193e": { options: ["continuesLate", "afterFailure"], types: { isPatched: "patch" } },
 };
 
 function supported(program) {
@@ -174,7 +187,9 @@ for (let seed = Number(first); seed < Number(first) + Number(count); seed += 1) 
     // Without the header and the last event, which may be the end of the run.
     const events = run.history.trimEnd().split("\n").length - 2;
     // `replayHistory` of the first release checks the end of a history in another way.
-    const hasCuts = events > 0 && commit !== "2742880";
+    // Where a history ends at a duration that the release refused, later versions accept it.
+    const hasRefusal = commit === "19fd193e" && JSON.stringify(program.root).includes(" second");
+    const hasCuts = events > 0 && commit !== "2742880" && !hasRefusal;
     const cuts = hasCuts ? [...new Set([1 + below(events), 1 + below(events), events])] : [];
     try {
       const seen = await replay({ raftwork, testing }, program.root, { ...run, cuts });

@@ -7,13 +7,30 @@ const RUN_COMPLETE = "0 0 ogEbCgF4EhAAAAAAAAAAAAAAAAAAAAAAGgQAIngi";
 const RUN_CONTINUE_AS_NEW =
   "0 0 sgFJCgF4EhAAAAAAAAAAAAAAAAAAAAAAKjIKAXgSEAAAAAAAAAAAAAAAAAAAAAAaEAAAAAAAAAAAAAAAAAAAAAAiAXgoATIEACJ4Ig==";
 
+let registeredGraph;
+
+/**
+ * Returns the built-in workflow that runs registered nodes, which a test runtime registers with its first node. It has none of a program's
+ * nodes: a replay must not depend on what a cluster member has registered.
+ */
+async function builtInGraph({ TestRuntime }) {
+  const runtime = await TestRuntime.open();
+  const definitions = [];
+  runtime.registerWorkflow = (definition) => definitions.push(definition);
+  runtime.graph.registerNode({ name: "unused", execute: () => {} });
+  await runtime.close();
+  return definitions.find(({ name }) => name === "raftwork:graph");
+}
+
 /**
  * Returns the notes of the function, and then the state of the run after each number of events in `cuts`.
  * @throws {Error} if the history does not replay, or has other values than the function.
  */
 export async function replay({ raftwork, testing }, root, { workflowName, history, cuts }) {
   const workflows = new Workflows(raftwork, root);
-  const definition = workflows.definitions.get(workflowName);
+  const definition = root.registered
+    ? await (registeredGraph ??= builtInGraph(testing))
+    : workflows.definitions.get(workflowName);
   const { mismatches } = await testing.replayHistory(definition, history);
   // The warning that a marker may have reordered calls is about the program. The notes show the order.
   const values = mismatches.filter(({ key }) => !key.startsWith("patch:"));

@@ -9,6 +9,8 @@
 export const HISTORY_EVENTS_MAX = 300;
 
 const WITHDRAWAL = 60;
+/** More than the lowest limit of a value, so that a graph has the size of its state checked. */
+const LARGE = "x".repeat(1100);
 
 /** Leaves out the messages of the package's own errors, which may be reworded. */
 function describe(error) {
@@ -44,7 +46,17 @@ export class Workflows {
     return [definition, { initialState: { order: [], shared: {} }, initialNodes }];
   }
 
+  /** Registers the nodes of a graph with the option `registered` one by one, and starts it. */
+  startRegistered({ graph }, root, options) {
+    for (const [name, node] of this.#nodes(root.next)) graph.registerNode({ name, ...node });
+    graph.registerNode({ name: "filler", execute: filler });
+    const [, input] = this.startOf(root);
+    const onNodeFailure = root.deadLetters ? "deadLetter" : "fail";
+    return graph.startWorkflow({ ...input, onNodeFailure, ...options });
+  }
+
   #define(part) {
+    if (part.registered) return;
     if (part.type === "graph") this.definitions.set(part.name, this.#graph(part));
     if (part.type === "workflow" || part.type === "child") {
       const options = { name: part.name, version: 1, ...(part.queued && { queue: this.#queue }) };
@@ -69,6 +81,9 @@ export class Workflows {
     if (part.handlersAfterMs) await ctx.sleep(part.handlersAfterMs);
     if (part.type === "workflow") this.#handle(part, frame);
     await this.#sequence(part.body, { ...frame, path: `${frame.path}/${round}` });
+    if (part.continuesLate && round === 1) {
+      return ctx.continueAsNew(() => ({ round: 2, handled: frame.inbox.handled }));
+    }
     if (part.continues && round === 1) return ctx.continueAsNew({ round: 2 });
     // Shows which signals are still buffered.
     for (const name of ["yes", "no", "note"]) this.#listen(name, frame);
@@ -174,6 +189,10 @@ export class Workflows {
         };
         return ctx.scope(name, listen, { timeout });
       }
+      case "serve":
+        return this.#serve(block, frame);
+      case "isPatched":
+        return this.#isPatched(block, frame);
       case "try":
         return this.#try(block, frame);
       case "patch":
@@ -202,6 +221,7 @@ export class Workflows {
 
   #step(block, { ctx, path, isInSaga }) {
     const options = this.#stepOptions(block);
+    if (block.afterFailure) options.afterFailure = block.afterFailure;
     const undo = (step) => this.#world.undo(block, path, step);
     if (isInSaga && block.undo === "compensate") options.compensate = (_result, step) => undo(step);
     if (isInSaga && block.undo === "addCompensation") {
@@ -240,6 +260,27 @@ export class Workflows {
     return isNew;
   }
 
+  async #isPatched({ name, body, old }, frame) {
+    const isNew = this.#isNewCode && frame.ctx.isPatched(name);
+    await this.#sequence(isNew ? body : old, frame);
+    return isNew;
+  }
+
+  /** A scope with an exclusive handler, for which messages may still wait when the scope ends. */
+  #serve({ name, body, onNote, timeoutMs: timeout }, frame) {
+    const handle = async (ctx, id) => {
+      const inner = { ...frame, ctx, path: `${frame.path}/message${id}` };
+      this.#note(inner, `${name} ${id}`);
+      await this.#sequence(onNote, inner);
+      frame.inbox.handled.push(id);
+    };
+    const serve = async (ctx) => {
+      ctx.onSignal("note", { exclusive: true, handle });
+      await this.#sequence(body, { ...frame, ctx });
+    };
+    return frame.ctx.scope(name, serve, { timeout });
+  }
+
   /** Races two waits against a block, which may have been started earlier. */
   async #poll({ body: [block], afterMs, mapsWaits }, frame) {
     const { ctx } = frame;
@@ -255,10 +296,7 @@ export class Workflows {
 
   // ---- graphs
 
-  #graph({ name, concurrency, next }) {
-    const filler = (_ctx, _state, left) => ({
-      nextNodes: left === 0 ? [] : [{ nodeName: "filler", config: left - 1 }],
-    });
+  #graph({ name, concurrency, next, deadLetters }) {
     const recover = { flow: async (ctx, state) => this.#note({ ctx }, JSON.stringify(state)) };
     const order = (all, more) => {
       this.notes.push(`update of ${more}`);
@@ -269,7 +307,8 @@ export class Workflows {
     };
     const nodes = { ...Object.fromEntries(this.#nodes(next)), filler, recover };
     const reducers = { order, refused };
-    return this.#raftwork.defineGraph({ name, version: 1, concurrency, reducers, nodes });
+    const options = { name, version: 1, ...(deadLetters && { onNodeFailure: "deadLetter" }) };
+    return this.#raftwork.defineGraph({ ...options, concurrency, reducers, nodes });
   }
 
   #nodes(nodes = []) {
@@ -298,6 +337,8 @@ export class Workflows {
         : { update: { [name]: data, order: [name], ...(result === "refused" && { refused: 1 }) } }),
       nextNodes: nextNodes(node.next),
       data,
+      ...(result === "large" && { update: { [name]: LARGE } }),
+      ...(result === "invalid" && { nextNodes: [{ nodeName: "unknown" }] }),
     });
     if (node.type === "flow") {
       const flow = async (ctx, state) => {
@@ -313,6 +354,10 @@ export class Workflows {
       ...(node.undo && { compensate: (step) => this.#world.undo(node, "", step) }),
     };
   }
+}
+
+function filler(_ctx, _state, left) {
+  return { nextNodes: left === 0 ? [] : [{ nodeName: "filler", config: left - 1 }] };
 }
 
 function nextNodes(nodes = []) {
