@@ -5,6 +5,7 @@
 import { expect, test } from "vitest";
 import { Machine } from "../../src/machine/machine.ts";
 import { MemoryState } from "../support/memory-state.ts";
+import { IS_SLOW } from "../support/suite.ts";
 import { RELEASES, recorded } from "./releases.ts";
 
 interface Applied {
@@ -21,7 +22,10 @@ const { applyEntry } = (await import(new URL("apply-entry.mjs", import.meta.url)
   applyEntry: (machine: Machine, rows: Map<string, Uint8Array>, entry: Entry) => Applied;
 };
 
-test.each(RELEASES)("the log of %s gives the results and rows that it gave there", (commit) => {
+/** The log of the newest release has the scenarios of all. */
+const COMMITS = IS_SLOW ? RELEASES : RELEASES.slice(-1);
+
+test.each(COMMITS)("the log of %s gives the results and rows that it gave there", (commit) => {
   const log = recorded(commit, "log.json.gz") as Entry[];
   expect(log.length).toBeGreaterThan(30);
   const state = new MemoryState();

@@ -14,7 +14,9 @@ import { expect, onTestFailed, test } from "vitest";
 import { got } from "../server/support/served.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { ringOf } from "../support/encrypted-files.ts";
+import { IS_SLOW, slowTest } from "../support/suite.ts";
 import { RELEASES, recorded } from "./releases.ts";
+import { hasCompressedTable } from "./tables.ts";
 
 interface Scenario {
   readonly workflows: raftwork.AnyWorkflow[];
@@ -100,7 +102,10 @@ const CASES: { commit: string; name: string; encryption?: EncryptionOptions; isR
     { commit: "39a055e", name: "39a055e with encryption", encryption: { keys: () => ringOf("k") } },
   ];
 
-test.each(CASES)("runs in a data directory of $name end as they do under it", async (input) => {
+/** The quick suite opens one small directory. */
+const CHOSEN = CASES.filter(({ name }) => IS_SLOW || name === "39a055e");
+
+test.each(CHOSEN)("runs in a data directory of $name end as they do under it", async (input) => {
   const { commit, encryption } = input;
   const expected = recorded(commit, "expected.json") as Expected;
   const scenario = await loadScenario(commit, { raftwork, durable });
@@ -137,7 +142,11 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
   await expectHistoriesToReplay(runtime, workflows);
 });
 
-test("the server shows the runs of 39a055e, with all of their children", async () => {
+test("the data directory of 89263839 has a compressed table", async () => {
+  expect(hasCompressedTable(await unpack("89263839"))).toBe(true);
+});
+
+slowTest("the server shows the runs of 39a055e, with all of their children", async () => {
   const options = {
     dataDir: await unpack("39a055e"),
     nodeId: "recorded",

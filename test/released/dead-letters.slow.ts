@@ -9,7 +9,7 @@ import { serve } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
 import { Shell } from "../cli/support/transcripts.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { buildRelease, RELEASES } from "./releases.ts";
+import { buildRelease, inThisSuite, RELEASES } from "./releases.ts";
 
 const LEAVE = `
   const { WorkflowRuntime, defineGraph } = await import("raftwork");
@@ -40,7 +40,7 @@ const doc = defineGraph<{ pages?: number; text?: string }, { split: void; ocr: v
 });
 
 // The first release has no graphs.
-test.each(RELEASES.slice(1))(
+test.each(inThisSuite(RELEASES.slice(1)))(
   "the dead letters that %s left are found and retried",
   async (commit) => {
     const dataDir = temporaryDirectory();

@@ -10,7 +10,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { suiteDirectory } from "../support/directories.ts";
 import { PostgresServer } from "../support/postgres.ts";
 import { IS_FULL } from "../support/suite.ts";
-import { buildRelease, RELEASES, root } from "./releases.ts";
+import { buildRelease, inThisSuite, RELEASES, root } from "./releases.ts";
 
 const TIMEOUT_MS = 600_000;
 
@@ -55,13 +55,11 @@ const SECOND_EXAMPLES: readonly Example[] = [
 ];
 
 const THIRD_EXAMPLES: readonly Example[] = [
-  // Nearly the same programs as those of 39a055e.
   ...SECOND_EXAMPLES.map((example) => ({
     ...example,
     ...(example.name === "18-nightly-report" && {
       prints: "to Ada: sales on 2026-03-30 were 1100",
     }),
-    isLong: true,
   })),
   { name: "22-traces", prints: "  start process_order" },
   { name: "23-web-shop", prints: "201 order taken", isLong: true, needsTsx: true },
@@ -70,16 +68,23 @@ const THIRD_EXAMPLES: readonly Example[] = [
   { name: "27-postgres", prints: "9 payments, 3000 cents", isLong: true, needsPostgres: true },
 ];
 
+const FOURTH_EXAMPLES: readonly Example[] = [
+  ...THIRD_EXAMPLES,
+  { name: "30-tenants", prints: "read globex.orders, wrote globex.archive" },
+  { name: "31-own-classes", prints: "three times 12.50 is 37.50" },
+  { name: "32-wallet", prints: "payments: 10 ERR_UPDATE_REFUSED" },
+  { name: "33-on-failure", prints: "released declined (failed): the card was declined" },
+];
+
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   "2742880": FIRST_EXAMPLES,
   "39a055e": SECOND_EXAMPLES,
   eb20337d: THIRD_EXAMPLES,
-  "19fd193e": [
-    ...THIRD_EXAMPLES.map((example) => ({ ...example, isLong: true })),
-    { name: "30-tenants", prints: "read globex.orders, wrote globex.archive" },
-    { name: "31-own-classes", prints: "three times 12.50 is 37.50" },
-    { name: "32-wallet", prints: "payments: 10 ERR_UPDATE_REFUSED" },
-    { name: "33-on-failure", prints: "released declined (failed): the card was declined" },
+  "19fd193e": FOURTH_EXAMPLES,
+  "89263839": [
+    ...FOURTH_EXAMPLES,
+    { name: "35-mistakes", prints: 'blocked: Workflow "invoice" calls crypto.randomUUID()' },
+    { name: "36-stalled-work", prints: "waits for: label\nwith the label: done" },
   ],
 };
 
@@ -108,7 +113,7 @@ async function install(project: string, release: string): Promise<void> {
   );
 }
 
-describe.each(RELEASES)("the examples of %s", (commit) => {
+describe.each(inThisSuite(RELEASES))("the examples of %s", (commit) => {
   const examples = EXAMPLES[commit] ?? [];
   const project = suiteDirectory();
   let diagnostics = "";

@@ -13,7 +13,7 @@ import { serve } from "raftwork/server";
 import { expect, test } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
 import { keyFileOf } from "../support/encrypted-files.ts";
-import { buildRelease } from "./releases.ts";
+import { buildRelease, inThisSuite } from "./releases.ts";
 
 const WRITE = `
   const [, entry, directory] = process.argv;
@@ -47,7 +47,7 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
   }),
 );
 
-const COMMITS = ["eb20337d", "19fd193e"];
+const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839"]);
 
 async function entryOf(commit: string, file: string): Promise<string> {
   return pathToFileURL(join(await buildRelease(commit), file)).href;

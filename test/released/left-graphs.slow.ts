@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import * as raftwork from "raftwork";
 import { expect, test } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
-import { buildRelease, RELEASES } from "./releases.ts";
+import { buildRelease, inThisSuite, RELEASES } from "./releases.ts";
 
 const PROGRAM = new URL("left-graphs.mjs", import.meta.url);
 const { openWithGraphs, LAPS } = (await import(PROGRAM.href)) as {
@@ -33,7 +33,7 @@ const CALLS = [
 ].toSorted();
 
 // The first release has no graphs.
-test.each(RELEASES.slice(1))(
+test.each(inThisSuite(RELEASES.slice(1)))(
   "the graphs that %s left call each node once, and end with the whole state",
   async (commit) => {
     const dataDir = temporaryDirectory();

@@ -10,7 +10,7 @@ import type { ClusterInfo } from "raftwork";
 import { onTestFailed, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
 import { reservePorts } from "../support/ports.ts";
-import { buildRelease, root } from "./releases.ts";
+import { buildRelease, readsCompressed, root } from "./releases.ts";
 
 export const NODE_IDS: readonly string[] = ["amber", "birch", "cedar"];
 const POLL_MS = 20;
@@ -51,6 +51,8 @@ export class MixedCluster {
   #calls = 0;
   /** The database that has the log, if one does. Its nodes keep no directory. */
   #url: string | undefined;
+  /** True if the released nodes can open a compressed database. */
+  #readsCompressed = true;
 
   private constructor(directory: string, release: string, ports: readonly number[]) {
     this.#directory = directory;
@@ -61,7 +63,9 @@ export class MixedCluster {
 
   /** Starts three nodes of a release, with their log in the database `url` if that is given. They are killed when the test ends. */
   static async open(commit: string, url?: string): Promise<MixedCluster> {
-    return MixedCluster.#open(await buildRelease(commit), url);
+    const cluster = await MixedCluster.#open(await buildRelease(commit), url);
+    cluster.#readsCompressed = readsCompressed(commit);
+    return cluster;
   }
 
   /** Starts three nodes for a deployment: both builds are this checkout, and only their workflows differ. */
@@ -141,7 +145,7 @@ export class MixedCluster {
     this.#log.push(`--- ${nodeId}: ${signal}, then the ${build} build\n`);
     await this.#stop(nodeId, signal);
     const mayCompress = existsSync(join(this.#directory, nodeId, "COMPRESS"));
-    if (mayCompress && this.#release !== root && this.nodesOf("released").length > 0)
+    if (mayCompress && !this.#readsCompressed && this.nodesOf("released").length > 0)
       throw new Error(`${nodeId} would compress its database while it may still go back`);
     this.#start(nodeId, build);
     await this.leader();

@@ -6,8 +6,8 @@ import { WorkflowRuntime } from "raftwork";
 import { postgresLog } from "raftwork/postgres";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PostgresServer, query } from "../support/postgres.ts";
-import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster } from "./mixed-cluster.ts";
+import { inThisSuite } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
 
 const TIMEOUT_MS = 600_000;
@@ -15,7 +15,7 @@ const POLL = { interval: 20, timeout: TIMEOUT_MS };
 /** Returns rows if a node that starts now must read a snapshot, and the current leader wrote that. */
 const HAS_OWN_SNAPSHOT = `select from raftwork.cluster join raftwork.snapshot parts on parts.id = snapshot and parts.term = cluster.term
   where (select min(idx) from raftwork.log) > 1`;
-const COMMITS = ["eb20337d", "19fd193e"];
+const COMMITS = inThisSuite(["eb20337d", "19fd193e", "89263839"]);
 let server: PostgresServer;
 
 beforeAll(async () => {
@@ -36,7 +36,7 @@ async function untilSnapshot(url: string, transfers: Transfers): Promise<void> {
   while ((await query(url, HAS_OWN_SNAPSHOT)).length === 0);
 }
 
-test.each(IS_FULL ? COMMITS : ["eb20337d"])(
+test.each(COMMITS)(
   "runs that were in the middle when all nodes of %s were killed end with this version",
   {
     timeout: TIMEOUT_MS,

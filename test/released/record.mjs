@@ -9,6 +9,7 @@
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -85,6 +86,7 @@ async function runNode() {
   const hasAgents = !hasDist || fs.existsSync(join(build, "dist/ai"));
   const { durable } = hasAgents ? await load("ai/index.js", "ai.js") : {};
   const scenario = await loadScenario(commit, { raftwork, durable });
+  const databases = watchDatabases();
   const runtime = await raftwork.WorkflowRuntime.open({
     dataDir: join(scratch, "data"),
     nodeId: "recorded",
@@ -98,6 +100,7 @@ async function runNode() {
     fs.writeFileSync(join(scratch, `${phase}.json`), JSON.stringify({ log, ...value }));
   if (phase === "start") {
     await scenario.start(runtime);
+    if (scenario.compacts) await databases[0].compactRange("", "\uffff", { keyEncoding: "utf8" });
     await delay(1000);
     save({ executed: scenario.executed() });
     process.kill(process.pid, "SIGKILL");
@@ -106,4 +109,16 @@ async function runNode() {
   const outcomes = await scenario.outcomes(runtime);
   await runtime.close();
   save({ report: { executedAfterRestart: scenario.executed(), observed, outcomes } });
+}
+
+/** Returns a list that gets each LevelDB database that this thread opens. */
+function watchDatabases() {
+  const { prototype } = createRequire(join(build, "package.json"))("level").Level;
+  const databases = [];
+  const { open } = prototype;
+  prototype.open = function (...args) {
+    databases.push(this);
+    return open.apply(this, args);
+  };
+  return databases;
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gunzipSync } from "node:zlib";
+import { IS_FULL } from "../support/suite.ts";
 
 /** The checkout, which is also the directory of the current package. */
 export const root: string = fileURLToPath(new URL("../..", import.meta.url));
@@ -13,6 +14,16 @@ export const root: string = fileURLToPath(new URL("../..", import.meta.url));
 export const RELEASES: readonly string[] = JSON.parse(
   readFileSync(new URL("releases.json", import.meta.url), "utf8"),
 );
+
+/** Returns the commits that this suite builds: all in the full suite, otherwise only the newest release. */
+export function inThisSuite(commits: readonly string[]): string[] {
+  return commits.filter((commit) => IS_FULL || commit === RELEASES.at(-1));
+}
+
+/** True if a release can read compressed tables. */
+export function readsCompressed(commit: string): boolean {
+  return RELEASES.indexOf(commit) >= RELEASES.indexOf("89263839");
+}
 
 /** Builds a release unless it is cached, and returns the directory of its package. */
 export async function buildRelease(commit: string): Promise<string> {

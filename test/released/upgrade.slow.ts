@@ -4,19 +4,23 @@
  * `MixedCluster.upgrade` for the order. The test advances by completed transfers, not by time.
  */
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import type {
   ClusterInfo,
   CommandOutcome,
   GraphStatus,
   RunDescription,
   ScheduleDescription,
+  WorkflowRuntime,
 } from "raftwork";
 import { expect, test } from "vitest";
 import { REPLAY_RULES } from "../../src/model/base/replay-rules.ts";
+import { COMMAND_LEVEL } from "../../src/model/commands/command-levels.ts";
 import { parseRecording } from "../../src/model/recorded-history.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { IS_FULL } from "../support/suite.ts";
+import { fullTest, IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
+import { buildRelease, inThisSuite } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
 
 /** For each client and stage. */
@@ -109,7 +113,7 @@ async function advanceGraph(cluster: MixedCluster, round: number): Promise<void>
   expect(executions.size).toBe(1);
 }
 
-test.each(["2742880", "39a055e"])(
+test.each(inThisSuite(["2742880", "39a055e"]))(
   "a cluster of %s upgrades node by node, with a kill and a rollback",
   async (commit) => {
     const cluster = await MixedCluster.open(commit);
@@ -191,7 +195,7 @@ async function checkBackup(cluster: MixedCluster): Promise<void> {
   await cluster.call(old, "restore", join(directory, "backup"), join(directory, "restored"));
 }
 
-test(
+fullTest(
   "a cluster of eb20337d upgrades node by node with sagas and variables in flight",
   async () => {
     const cluster = await MixedCluster.open("eb20337d");
@@ -266,30 +270,54 @@ async function useEntities(cluster: MixedCluster, count: number): Promise<number
   return count + NODE_IDS.length;
 }
 
-test(
-  "a cluster of 19fd193e upgrades node by node with entities in flight, and then has the newest rules",
-  async () => {
-    const cluster = await MixedCluster.open("19fd193e");
+/** Has a node make a backup, and returns the message with which a release refuses to restore it. */
+async function refusalOfBackup(cluster: MixedCluster, commit: string): Promise<string> {
+  const directory = temporaryDirectory();
+  await cluster.call("amber", "backup", join(directory, "backup"));
+  const entry = pathToFileURL(join(await buildRelease(commit), "lib/index.js")).href;
+  const released: { WorkflowRuntime: typeof WorkflowRuntime } = await import(entry);
+  const dataDir = join(directory, "restored");
+  return released.WorkflowRuntime.restore(join(directory, "backup"), { dataDir }).then(
+    () => "restored",
+    ({ message }: Error) => message,
+  );
+}
+
+/** The replay rules that runs get while a node of the release is a member. */
+const RELEASED_RULES: Readonly<Record<string, number>> = { "19fd193e": 2, "89263839": 3 };
+
+test.each(inThisSuite(Object.keys(RELEASED_RULES)))(
+  "a cluster of %s upgrades node by node with entities and a graph in flight, and then has the newest rules and level",
+  async (commit) => {
+    const cluster = await MixedCluster.open(commit);
     const transfers = await Transfers.start(cluster);
     await cluster.callWithRetry("amber", "start", "order", "order");
     let parcels = 1;
     await addParcels(cluster, ["order"], parcels);
     let uses = await useEntities(cluster, 0);
+    await cluster.callWithRetry("amber", "start", "sums", "sums", { initialState: { sum: 0 } });
+    await advanceGraph(cluster, parcels);
 
     await cluster.upgrade(async ({ isMixed }) => {
       parcels += 1;
       uses = await useEntities(cluster, uses);
+      await advanceGraph(cluster, parcels);
       await addParcels(cluster, ["order"], parcels);
       await transfers.progress(TRANSFERS);
       if (!isMixed) return;
       const [upgraded = ""] = cluster.nodesOf("current");
-      expect(await recordedRules(cluster, upgraded, `mixed-${parcels}`)).toBe(2);
+      expect(await recordedRules(cluster, upgraded, `mixed-${parcels}`)).toBe(
+        RELEASED_RULES[commit],
+      );
       await checkBackup(cluster);
     });
 
     let started = 0;
     const rulesOfNewRun = () => recordedRules(cluster, "amber", `new-${(started += 1)}`);
     await expect.poll(rulesOfNewRun, POLL).toBe(REPLAY_RULES);
+    await expect
+      .poll(() => refusalOfBackup(cluster, commit), POLL)
+      .toContain(`its command level is ${COMMAND_LEVEL}`);
     await cluster.callWithRetry("amber", "run", "order", "cancel");
     const effects = ["charge", "refund"].flatMap((name) => Array<string>(parcels).fill(name));
     await expect.poll(() => cluster.effectsOf("order"), POLL).toEqual(effects);

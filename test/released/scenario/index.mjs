@@ -41,6 +41,8 @@ export async function loadScenario(commit, { raftwork, durable }) {
     workflows: parts.flatMap((part) => part.workflows(kit)),
     /** Options of the process that starts the runs. */
     options: Object.assign({}, ...parts.map((part) => part.options)),
+    /** True if the rows are to be in a table of LevelDB at the kill, not only in its write-ahead file. */
+    compacts: parts.some((part) => part.compacts),
     /** Step functions that were called in this process, sorted. */
     executed: () => executed.toSorted((one, other) => (one < other ? -1 : 1)),
     async start(runtime) {
