@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowFailedError } from "../../src/errors/index.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { fullTest } from "../support/suite.ts";
 import { EachNodeCluster, formCluster, Seen } from "./each-node.ts";
 import { NODES, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
@@ -159,7 +160,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("finished runs are removed from every node and from snapshots", async () => {
+  fullTest("finished runs are removed from every node and from snapshots", async () => {
     const at = await formCluster({
       seed,
       trailingEntries: 5,

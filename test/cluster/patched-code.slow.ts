@@ -1,6 +1,7 @@
 /** Goal: a marker changes nothing in a run's past, and old code cannot walk past one. Method: deployments on a simulated node and cluster. */
 import { recordHistory, replayHistory, TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
+import { some } from "../support/suite.ts";
 import { workflowOf } from "../support/workflows.ts";
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
@@ -157,7 +158,7 @@ test("removing a marker changes neither the branch nor the time", async () => {
   expect((await replayHistory(orderOf(false), recorded)).mismatches).toEqual([]);
 });
 
-describe.each([1, 2, 3, 4])("with a synchronous marker, SEED=%d", (seed) => {
+describe.each(some([1, 2, 3, 4], 1))("with a synchronous marker, SEED=%d", (seed) => {
   const replay = seed % 2 === 0 ? "always" : "onEviction";
 
   test("followers take the new branch when signals overtake its record", async () => {

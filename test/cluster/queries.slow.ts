@@ -24,7 +24,7 @@ const changed = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
   await new Promise(() => {});
 });
 
-describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
+describe.each(seeds(1, 6))("queries (SEED=%d)", (seed) => {
   test("a node without the workflow forwards to one that has it, while the run is open and after it has ended", async () => {
     const at = await openWithWorkflows(seed, { n2: [sums] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));

@@ -115,7 +115,7 @@ async function compareEndings(at: NodeCluster, { endings, wrong }: RandomCallers
   }
 }
 
-test.each(seeds(3))(
+test.each(seeds(1, 7))(
   "callers get true outcomes while nodes fail and recover (SEED=%d)",
   { timeout: 60_000 },
   async (seed) => {

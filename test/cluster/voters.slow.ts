@@ -6,6 +6,7 @@ import { NoQuorumError } from "../../src/errors/index.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { quorumText } from "../../src/view/cluster.ts";
 import { NodeCluster, type NodeClusterOptions, type TestNodeOptions } from "../support/cluster.ts";
+import { fullTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NINE = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8", "n9"];
@@ -152,7 +153,7 @@ describe("an unreachable voter", () => {
     expect(await spreadFrom(away)).toContain(away);
   });
 
-  test("is replaced after five minutes by default", async () => {
+  fullTest("is replaced after five minutes by default", async () => {
     await open({
       nodes: NINE.slice(0, 4),
       replaceVoterAfterMs: undefined,
@@ -340,6 +341,7 @@ async function votersDieInTurn(seed: number): Promise<void> {
 }
 
 for (const seed of seeds(1, 1)) {
-  test(`nine nodes finish their runs while the voters die in turn (SEED=${seed})`, () =>
-    votersDieInTurn(seed));
+  fullTest(`nine nodes finish their runs while the voters die in turn (SEED=${seed})`, () =>
+    votersDieInTurn(seed),
+  );
 }

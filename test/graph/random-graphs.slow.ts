@@ -157,7 +157,7 @@ function modelOf(plan: Plan): NaiveGraph {
   return new NaiveGraph(rules, FIRST);
 }
 
-describe.each(range(IS_FULL ? 100 : 15))("SEED=%d", (seed) => {
+describe.each(range(IS_FULL ? 100 : 6))("SEED=%d", (seed) => {
   const plan = planOf(seed);
 
   test("each execution starts exactly when the reference model predicts", async () => {

@@ -3,7 +3,7 @@
 // disk; all on virtual time.
 import { describe, expect, test } from "vitest";
 import { finish } from "../support/log-node.ts";
-import { some } from "../support/suite.ts";
+import { fullTest, some } from "../support/suite.ts";
 import { SnapshotCluster } from "./snapshot-cluster.ts";
 
 /** Entries that a replica misses. */
@@ -21,7 +21,7 @@ async function left(cluster: SnapshotCluster, commands: number, width = 10): Pro
 }
 
 describe.each(some([21, 22, 23], 1))("a replica that was down (SEED=%d)", (seed) => {
-  test(`for ${MISSED} entries catches up under load, then leads and serves`, async () => {
+  fullTest(`for ${MISSED} entries catches up under load, then leads and serves`, async () => {
     const cluster = await SnapshotCluster.started({ seed });
     const away = await left(cluster, MISSED, 1);
     const missed = cluster.node(away).sink.appliedIndex;

@@ -2,14 +2,7 @@
 import { type AnyWorkflow, defineWorkflow, query, signal, update } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import {
-  describeModes,
-  eventsOf,
-  MODES,
-  openIn,
-  type ScenarioRuntime,
-  withQuickCluster,
-} from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const page = defineWorkflow(
   { name: "page", version: 1, runTimeout: "1h" },
