@@ -4,14 +4,14 @@ import { expect, test } from "vitest";
 import { IS_SLOW, range, slowTest, some } from "../support/suite.ts";
 import { programOf, runAndJudge, violationsOf } from "./check.ts";
 import type { Violation } from "./ledger.ts";
-import { type Escape, escapesOf, Tally } from "./tally.ts";
+import { type Escape, escapesOf, FIXED_PROGRAMS, Tally } from "./tally.ts";
 
 interface Outcome {
   readonly violations: readonly Violation[];
   readonly escapes: readonly Escape[];
 }
 
-const ON_ONE_NODE = range(IS_SLOW ? 200 : 5);
+const ON_ONE_NODE = range(IS_SLOW ? FIXED_PROGRAMS : 5);
 const ON_THREE = IS_SLOW ? some(range(36, 1001), 12) : [];
 
 const outcomes = new Map<number, Promise<Outcome>>();

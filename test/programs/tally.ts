@@ -10,6 +10,9 @@ import type { Ledger } from "./ledger.ts";
 import { hasRepeatedName } from "./mix-ups.ts";
 import type { Exemption as TreeExemption } from "./oracle.ts";
 
+/** `programs.test.ts` runs the seeds from 1 to this one in the slow suite, and applies the bounds to them without a margin. */
+export const FIXED_PROGRAMS = 200;
+
 /** The largest share of all programs that may need each exemption, in percent. */
 const EXEMPTION_PERCENT_MAX: Readonly<Record<TreeExemption | EntityExemption, number>> = {
   "clean-up was cut short": 3,

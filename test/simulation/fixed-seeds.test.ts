@@ -2,6 +2,7 @@
 // planted bugs run on the real sources, with the options of mutants/run-mutant.ts, and so do some others. `.ci/run --full` tries new seeds.
 import { expect, test } from "vitest";
 import { programOf, violationsOf } from "../programs/check.ts";
+import { FIXED_PROGRAMS } from "../programs/tally.ts";
 import { IS_FULL, IS_SLOW, range, slowTest, some } from "../support/suite.ts";
 import { runSeed } from "./core/run-seed.ts";
 import { runHostSeed } from "./host/run-seed.ts";
@@ -9,8 +10,6 @@ import { KNOWN_EVENTS, KNOWN_SEEDS } from "./mutants/known-seeds.ts";
 import type { Mutant } from "./mutants/mutant.ts";
 import { MUTANTS } from "./mutants/mutants.ts";
 
-/** The slow suite runs the programs up to this seed in test/programs. */
-const PROGRAMS_RUN_ELSEWHERE = 200;
 /**
  * Seeds of the host simulator that once failed: a node whose disk failed while it took another one in could not be closed; a step that had
  * waited for contact began at its first attempt again; nodes that had moved were not found; a run's end was compared with that of a function
@@ -55,7 +54,7 @@ slowTest(
   },
 );
 
-for (const seed of knownSeeds("programs").filter((one) => one > PROGRAMS_RUN_ELSEWHERE)) {
+for (const seed of knownSeeds("programs").filter((one) => one > FIXED_PROGRAMS)) {
   slowTest(`a generated program keeps the rules (--seed ${seed})`, async () => {
     expect(await violationsOf(programOf(seed), 1)).toEqual([]);
   });
