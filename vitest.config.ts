@@ -15,11 +15,13 @@ const isSlow = process.env["RAFTWORK_SLOW"] === "1";
 const isFull = process.env["RAFTWORK_FULL"] === "1";
 const suffix = `@(test${isSlow ? "|slow" : ""}${isFull ? "|full" : ""}).ts`;
 
-/** The quick suite leaves out the costly files, unless the command names a file or folder. */
-const COSTLY = readFileSync(new URL("./test/costly.txt", import.meta.url), "utf8").match(
-  /^test\S+/gm,
-);
-const omitted = isSlow || positionals.some((path) => existsSync(path)) ? [] : (COSTLY ?? []);
+/** The quick and slow suites each leave their costly files to the next suite, unless the command names a file or folder. */
+const omitted =
+  isFull || positionals.some((path) => existsSync(path))
+    ? []
+    : readFileSync(new URL("./test/costly.txt", import.meta.url), "utf8")
+        .split(/\r?\n/)
+        .filter((line) => line.endsWith(isSlow ? ".slow.ts" : ".test.ts"));
 
 /** The slow and full files of these folders run on virtual time. The others use real time. */
 const VIRTUAL =
@@ -39,7 +41,7 @@ const projects = [
   {
     name: "real",
     include: [`test/**/*.${suffix}`],
-    exclude: ["**/*.test.ts", VIRTUAL, ISOLATED],
+    exclude: ["**/*.test.ts", VIRTUAL, ISOLATED, ...omitted],
     // Saves a thread for each of many processes. Tests that are about the thread choose it.
     env: { RAFTWORK_RAFT_HOST: "inline" },
   },

@@ -18,6 +18,8 @@ const files = readdirSync(join(root, "test"), { recursive: true, encoding: "utf8
   .map((path) => `test/${path}`)
   .toSorted();
 
+const costly = readFileSync(join(root, "test/costly.txt"), "utf8").match(/^test\S+/gm) ?? [];
+
 /** Runs the script with an `npm` that also runs the shell code `action`. */
 function run(args: readonly string[], action = "") {
   const bin = temporaryDirectory();
@@ -48,16 +50,18 @@ function listed(...args: string[]): string[] {
   return JSON.parse(stdout).map(({ file }) => relative(root, file));
 }
 
-test("the gate runs the README's test command, then each quick and slow file once in slow mode", () => {
+test("the gate runs the README's test command, then each *.test.ts and each slow file that is not costly, once in slow mode", () => {
   const { status, stdout, calls } = run([]);
   expect(status).toBe(0);
   expect(calls).toEqual(expect.arrayContaining(["test", "run check"]));
   const selected = argumentsOf(calls, "test:slow").flatMap((args) =>
     listed("--mode", "slow", ...args),
   );
-  const isOmitted = stdout.includes("this checkout has no history")
-    ? (path: string) => path.endsWith(".full.ts") || /^test\/released\/[^.]+\.slow/.test(path)
-    : (path: string) => path.endsWith(".full.ts");
+  const hasHistory = !stdout.includes("this checkout has no history");
+  const isOmitted = (path: string): boolean =>
+    path.endsWith(".full.ts") ||
+    (path.endsWith(".slow.ts") &&
+      (costly.includes(path) || (!hasHistory && path.startsWith("test/released/"))));
   expect(selected.toSorted()).toEqual(files.filter((path) => !isOmitted(path)));
 });
 
@@ -79,10 +83,10 @@ test("each part runs something, and each simulator and long run belongs to a par
 });
 
 test("the quick suite leaves out just the costly files, has files of every folder, and runs all of a folder that is named", () => {
-  const costly = readFileSync(join(root, "test/costly.txt"), "utf8").match(/^test\S+/gm) ?? [];
   const all = files.filter((path) => path.endsWith(".test.ts"));
   const quick = listed();
-  expect([...quick, ...costly].toSorted()).toEqual(all);
+  expect(quick.toSorted()).toEqual(all.filter((path) => !costly.includes(path)));
+  expect(files).toEqual(expect.arrayContaining(costly));
   const folders = (paths: string[]) => new Set(paths.map((path) => dirname(path).split("/")[1]));
   expect(folders(quick)).toEqual(folders(all));
   expect(listed("test").toSorted()).toEqual(all);

@@ -2,7 +2,7 @@
  * Tasks of a person on call, as tests in a real browser. A task is done in the busy shop, may take a given number of clicks, and must leave a
  * page that axe-core accepts.
  *
- * The gate does each task twice: by mouse at 1440 px and by keyboard at 390 px. The full suite does all four combinations, in a shop with a
+ * The slow suite does each task twice: by mouse at 1440 px and by keyboard at 390 px. The full suite does all four combinations, in a shop with a
  * thousand runs.
  */
 import { readFileSync } from "node:fs";
@@ -73,7 +73,7 @@ interface Task {
   readonly clicks: number;
   /** The task deletes the open run, so the browser reports that reading it has failed. */
   readonly deletes?: true;
-  /** The only width at which the gate does the task. @defaultValue both */
+  /** The only width at which the slow suite does the task. @defaultValue both */
   readonly gateWidth?: 1440 | 390;
   /** Called before the page opens. May return where the task starts, such as `?run=company-acme`. */
   readonly prepare?: (round: number) => Promise<string | void> | string;

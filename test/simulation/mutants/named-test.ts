@@ -3,14 +3,17 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type NamedTest, ROOT } from "./mutant.ts";
 
-/** Returns the file of the quick or slow suite that declares the test. @throws {Error} if there is none, or only a `fullTest`. */
+/** Returns the file that declares the test. @throws {Error} if there is none, or the gate does not run the test. */
 export function fileOf({ file, name }: NamedTest): string {
   const declared = new RegExp(`(?<!fullTest)\\(\\s*"${escaped(name)}",`);
-  const found = [`${file}.test.ts`, `${file}.slow.ts`].find(
+  const isInGate = !readFileSync(join(ROOT, "test/costly.txt"), "utf8").includes(`${file}.slow.ts`);
+  const found = [`${file}.test.ts`, ...(isInGate ? [`${file}.slow.ts`] : [])].find(
     (path) => existsSync(join(ROOT, path)) && declared.test(readFileSync(join(ROOT, path), "utf8")),
   );
   if (found !== undefined) return found;
-  throw new Error(`Expected the test "${name}" in ${file}.test.ts or .slow.ts, found none`);
+  throw new Error(
+    `Expected the test "${name}" in ${file}.test.ts or .slow.ts and in the gate, found none`,
+  );
 }
 
 /** Returns the pattern that selects the test in all its groups and cases. */

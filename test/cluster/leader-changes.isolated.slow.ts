@@ -12,12 +12,12 @@ import { RunExecutor } from "../../src/workflow/execution/executor.ts";
 import { RunSlot } from "../../src/workflow/leader/run-slot.ts";
 import { StepTask } from "../../src/workflow/leader/step-task.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { testSeed } from "../support/suite.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-const CHANGES = 1000;
+const CHANGES = IS_FULL ? 1000 : 200;
 /** Changes before the first count. */
-const FIRST_CHANGES = 100;
+const FIRST_CHANGES = IS_FULL ? 100 : 50;
 const SLEEPERS = 30;
 const SEED = testSeed();
 const TEST_MS = 400_000;
