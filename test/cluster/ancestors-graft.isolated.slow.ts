@@ -12,6 +12,7 @@ import { SeededRandom } from "../../src/util/random.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { fullTest } from "../support/suite.ts";
 import { NODES, newCluster } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
@@ -123,7 +124,7 @@ test.each(seeds(2))(
   },
 );
 
-test("repeated requests, subscriptions and waits leak nothing", async () => {
+fullTest("repeated requests, subscriptions and waits leak nothing", async () => {
   const review = defineGraph<object, { ask: void }>({
     name: "review",
     version: 1,

@@ -59,44 +59,50 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("an unreachable member, dead or unresponsive, neither slows nor stops the other nodes", async () => {
-    const at = await formCluster({
-      seed,
-      workflowsOf: () => [
-        defineWorkflow({ name: "count", version: 1 }, async (ctx, steps: number) => {
-          let sum = 0;
-          for (let step = 0; step < steps; step += 1) sum += await ctx.step("one", () => 1);
-          return sum;
-        }),
-      ],
-    });
-    const leader = at.leader ?? "";
-    const client = at.node(leader);
-    const countMs = async (): Promise<number> => {
-      const from = at.scheduler.now();
-      expect(await at.wait(client.runWorkflow("count", 100))).toBe(100);
-      return at.scheduler.now() - from;
-    };
-    const wholeMs = await countMs();
-    const gone = at.follower;
-    at.kill(gone);
-    for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
-    await at.wait(at.begin(gone));
-    await at.converge();
-    // It receives but cannot send; then the other way round.
-    for (const isDeaf of [false, true]) {
-      for (const other of NODES.filter((id) => id !== gone)) {
-        at.network.cut(isDeaf ? other : gone, isDeaf ? gone : other);
-      }
+  fullTest(
+    "an unreachable member, dead or unresponsive, neither slows nor stops the other nodes",
+    async () => {
+      const at = await formCluster({
+        seed,
+        workflowsOf: () => [
+          defineWorkflow({ name: "count", version: 1 }, async (ctx, steps: number) => {
+            let sum = 0;
+            for (let step = 0; step < steps; step += 1) sum += await ctx.step("one", () => 1);
+            return sum;
+          }),
+        ],
+      });
+      const leader = at.leader ?? "";
+      const client = at.node(leader);
+      const countMs = async (): Promise<number> => {
+        const from = at.scheduler.now();
+        expect(await at.wait(client.runWorkflow("count", 100))).toBe(100);
+        return at.scheduler.now() - from;
+      };
+      const wholeMs = await countMs();
+      const gone = at.follower;
+      at.kill(gone);
       for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
-      await at.advance(10_000);
-      expect(await countMs()).toBeLessThan(2 * wholeMs);
-      at.network.healAll();
-      await at.until(() => at.core(gone).group.appliedIndex === at.core(leader).group.appliedIndex);
-    }
-    expect(at.leader).toBe(leader);
-    expect(at.lines.filter(({ level }) => level === "error")).toEqual([]);
-  });
+      await at.wait(at.begin(gone));
+      await at.converge();
+      // It receives but cannot send; then the other way round.
+      for (const isDeaf of [false, true]) {
+        for (const other of NODES.filter((id) => id !== gone)) {
+          at.network.cut(isDeaf ? other : gone, isDeaf ? gone : other);
+        }
+        for (let round = 0; round < 5; round += 1)
+          expect(await countMs()).toBeLessThan(2 * wholeMs);
+        await at.advance(10_000);
+        expect(await countMs()).toBeLessThan(2 * wholeMs);
+        at.network.healAll();
+        await at.until(
+          () => at.core(gone).group.appliedIndex === at.core(leader).group.appliedIndex,
+        );
+      }
+      expect(at.leader).toBe(leader);
+      expect(at.lines.filter(({ level }) => level === "error")).toEqual([]);
+    },
+  );
 
   test("a follower that lags when a run ends also finishes the run and frees its memory", async () => {
     const seen = new Seen();

@@ -3,6 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow, type WorkflowDefinition } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
+import { fullTest } from "../support/suite.ts";
 import { EachNodeCluster, formCluster, Seen } from "./each-node.ts";
 import { NODES, pause } from "./open.ts";
 import { historiesOf } from "./outside.ts";
@@ -124,36 +125,39 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot", async () => {
-    for (const trailingEntries of [100_000, 5]) {
-      const called = new Map<string, Set<string>>(NODES.map((nodeId) => [nodeId, new Set()]));
-      const at = await formCluster({
-        seed,
-        trailingEntries,
-        workflowsOf: (nodeId) => [
-          defineWorkflow({ name: "wait", version: 1 }, async (ctx) => {
-            called.get(nodeId)?.add(ctx.workflowId);
-            return ctx.waitForSignal<string>("end");
-          }),
-        ],
-      });
-      const asleep = at.follower;
-      const client = at.node(at.leader ?? "");
-      at.pause(asleep);
-      const ids = Array.from({ length: 300 }, (_, run) => `w${run}`);
-      for (let from = 0; from < ids.length; from += 20) {
-        const some = ids.slice(from, from + 20);
-        const starts = some.map((id) =>
-          client.startWorkflow("wait", undefined, { workflowId: id }),
-        );
-        await at.wait(Promise.all(starts));
+  fullTest(
+    "a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot",
+    async () => {
+      for (const trailingEntries of [100_000, 5]) {
+        const called = new Map<string, Set<string>>(NODES.map((nodeId) => [nodeId, new Set()]));
+        const at = await formCluster({
+          seed,
+          trailingEntries,
+          workflowsOf: (nodeId) => [
+            defineWorkflow({ name: "wait", version: 1 }, async (ctx) => {
+              called.get(nodeId)?.add(ctx.workflowId);
+              return ctx.waitForSignal<string>("end");
+            }),
+          ],
+        });
+        const asleep = at.follower;
+        const client = at.node(at.leader ?? "");
+        at.pause(asleep);
+        const ids = Array.from({ length: 300 }, (_, run) => `w${run}`);
+        for (let from = 0; from < ids.length; from += 20) {
+          const some = ids.slice(from, from + 20);
+          const starts = some.map((id) =>
+            client.startWorkflow("wait", undefined, { workflowId: id }),
+          );
+          await at.wait(Promise.all(starts));
+        }
+        expect(called.get(asleep)?.size).toBe(0);
+        at.resume(asleep);
+        await at.until(() => NODES.every((nodeId) => called.get(nodeId)?.size === ids.length));
+        await at.close();
       }
-      expect(called.get(asleep)?.size).toBe(0);
-      at.resume(asleep);
-      await at.until(() => NODES.every((nodeId) => called.get(nodeId)?.size === ids.length));
-      await at.close();
-    }
-  });
+    },
+  );
 
   test("the leader consumes its own values as followers do: each once, none skipped, with many in flight", async () => {
     const seen = new Seen();

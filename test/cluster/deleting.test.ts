@@ -8,6 +8,7 @@ import type { StateRow } from "../../src/model/state/state-reader.ts";
 import { streamBackup } from "../../src/runtime/backup.ts";
 import { BackupReader } from "../../src/storage/backup-file.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { fullTest, some } from "../support/suite.ts";
 
 const nodes = ["n1", "n2", "n3"];
 /** More than one command deletes: both events and requests that the run holds. */
@@ -51,45 +52,48 @@ async function failLargeRun(cluster: NodeCluster, nodeId: string) {
   return run;
 }
 
-test("no node and no backup has a row of a deleted run, after a snapshot and a restart", async () => {
-  const snapshots: string[] = [];
-  const cluster = await NodeCluster.open({
-    nodes,
-    seed: 1,
-    workflows: [account],
-    trailingEntries: 1,
-    onOpening: (nodeId, events) => void events.on("eventsMissed", () => snapshots.push(nodeId)),
-  });
-  await cluster.leadBy("n1");
-  const run = await failLargeRun(cluster, "n2");
-  const backup = async (): Promise<string[]> => {
-    const bounds = { timeoutMs: 10_000, abortSignal: undefined };
-    const reader = new BackupReader(streamBackup(cluster.core("n1"), bounds), "the backup");
-    return familiesIn(reader.rows(await reader.header(), null), /mira/);
-  };
-  expect(await cluster.wait(backup())).toContain("history");
-  expect(await familiesWith(cluster, "n3", /mira|acct-7/)).toEqual(
-    expect.arrayContaining(["attribute", "dismissal", "expiry", "held", "history", "streamRow"]),
-  );
-  await cluster.stop("n3");
-  await cluster.wait(run.delete());
-  expect(await cluster.wait(backup())).toEqual([]);
-  await cluster.advance(5000);
-  snapshots.length = 0;
-  await cluster.wait(cluster.start("n3"));
-  await cluster.converge();
-  expect(snapshots).toEqual(["n3"]);
-  await cluster.stop("n2");
-  await cluster.wait(cluster.start("n2"));
-  for (const nodeId of nodes) {
-    expect(await familiesWith(cluster, nodeId, /mira/)).toEqual([]);
-    // The ids of recent calls stay, so that a repeat has no effect.
-    expect(await familiesWith(cluster, nodeId, /acct-7/)).toEqual(["request", "requestTime"]);
-  }
-  await cluster.close();
-});
+fullTest(
+  "no node and no backup has a row of a deleted run, after a snapshot and a restart",
+  async () => {
+    const snapshots: string[] = [];
+    const cluster = await NodeCluster.open({
+      nodes,
+      seed: 1,
+      workflows: [account],
+      trailingEntries: 1,
+      onOpening: (nodeId, events) => void events.on("eventsMissed", () => snapshots.push(nodeId)),
+    });
+    await cluster.leadBy("n1");
+    const run = await failLargeRun(cluster, "n2");
+    const backup = async (): Promise<string[]> => {
+      const bounds = { timeoutMs: 10_000, abortSignal: undefined };
+      const reader = new BackupReader(streamBackup(cluster.core("n1"), bounds), "the backup");
+      return familiesIn(reader.rows(await reader.header(), null), /mira/);
+    };
+    expect(await cluster.wait(backup())).toContain("history");
+    expect(await familiesWith(cluster, "n3", /mira|acct-7/)).toEqual(
+      expect.arrayContaining(["attribute", "dismissal", "expiry", "held", "history", "streamRow"]),
+    );
+    await cluster.stop("n3");
+    await cluster.wait(run.delete());
+    expect(await cluster.wait(backup())).toEqual([]);
+    await cluster.advance(5000);
+    snapshots.length = 0;
+    await cluster.wait(cluster.start("n3"));
+    await cluster.converge();
+    expect(snapshots).toEqual(["n3"]);
+    await cluster.stop("n2");
+    await cluster.wait(cluster.start("n2"));
+    for (const nodeId of nodes) {
+      expect(await familiesWith(cluster, nodeId, /mira/)).toEqual([]);
+      // The ids of recent calls stay, so that a repeat has no effect.
+      expect(await familiesWith(cluster, nodeId, /acct-7/)).toEqual(["request", "requestTime"]);
+    }
+    await cluster.close();
+  },
+);
 
-test.each([{ leader: "n1" }, { leader: "n2" }])(
+test.each(some([{ leader: "n1" }, { leader: "n2" }], 1))(
   "an idle queue that $leader leads forgets a key once the rate limit no longer needs it",
   async ({ leader }) => {
     const queue = defineQueue({ name: "mail", perKey: { rate: { limit: 100, per: "10s" } } });

@@ -10,6 +10,7 @@ import { LEVELS } from "../../src/model/base/levels.ts";
 import { COMMAND_LEVEL, OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
 import { ProposedCall } from "../../src/workflow/calls/proposed-call.ts";
 import type { NodeCluster } from "../support/cluster.ts";
+import { some } from "../support/suite.ts";
 import { openWithLeader } from "./open.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -92,14 +93,27 @@ function fork(level: number, children: "restart" | "resume" = "restart"): Call {
 }
 
 describe("forks at once", () => {
-  test.each([
-    { who: "a parent and its child", depth: 1, calls: [fork(0), fork(1)] },
-    { who: "a child and its parent", depth: 1, calls: [fork(1), fork(0)] },
-    { who: "a run that resumes and its child", depth: 2, calls: [fork(0, "resume"), fork(1)] },
-    { who: "a run that resumes and its grandchild", depth: 2, calls: [fork(0, "resume"), fork(2)] },
-    { who: "a grandchild and a run that resumes", depth: 2, calls: [fork(2), fork(0, "resume")] },
-    { who: "one run twice", depth: 0, calls: [fork(0), fork(0)] },
-  ])("of $who ship once", async ({ depth, calls }) => {
+  test.each(
+    some(
+      [
+        { who: "a parent and its child", depth: 1, calls: [fork(0), fork(1)] },
+        { who: "a child and its parent", depth: 1, calls: [fork(1), fork(0)] },
+        { who: "a run that resumes and its child", depth: 2, calls: [fork(0, "resume"), fork(1)] },
+        {
+          who: "a run that resumes and its grandchild",
+          depth: 2,
+          calls: [fork(0, "resume"), fork(2)],
+        },
+        {
+          who: "a grandchild and a run that resumes",
+          depth: 2,
+          calls: [fork(2), fork(0, "resume")],
+        },
+        { who: "one run twice", depth: 0, calls: [fork(0), fork(0)] },
+      ],
+      1,
+    ),
+  )("of $who ship once", async ({ depth, calls }) => {
     const { at, leader, state, fail, race } = await openShop();
     for (const delayMs of DELAYS_MS) {
       const ids = await fail(depth);

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster, type TestNodeOptions } from "../support/cluster.ts";
-import { range, some } from "../support/suite.ts";
+import { fullTest, range, some } from "../support/suite.ts";
 import { newCluster } from "./open.ts";
 
 function names(count: number): string[] {
@@ -137,21 +137,24 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
   });
 });
 
-test("a node that crashes between storing its identity and its group finishes the bootstrap, at any crash point", async () => {
-  for (let seed = 1; seed <= 40; seed += 1) {
-    const nodes = names(3);
-    const at = newCluster({ seed, nodes });
-    for (const id of nodes) start(at, id);
-    // Around the writes of identity and group, in steps of a tenth of a write.
-    const victim = nodes[seed % 3] ?? "";
-    await at.advance(0.5 + (seed % 20) * 0.1);
-    at.kill(victim);
-    await at.advance(300);
-    start(at, victim);
-    await untilAllVote(at, nodes);
-    await at.close();
-  }
-});
+fullTest(
+  "a node that crashes between storing its identity and its group finishes the bootstrap, at any crash point",
+  async () => {
+    for (let seed = 1; seed <= 40; seed += 1) {
+      const nodes = names(3);
+      const at = newCluster({ seed, nodes });
+      for (const id of nodes) start(at, id);
+      // Around the writes of identity and group, in steps of a tenth of a write.
+      const victim = nodes[seed % 3] ?? "";
+      await at.advance(0.5 + (seed % 20) * 0.1);
+      at.kill(victim);
+      await at.advance(300);
+      start(at, victim);
+      await untilAllVote(at, nodes);
+      await at.close();
+    }
+  },
+);
 
 test("all nodes restarted with other addresses find each other", async () => {
   const nodes = names(3);

@@ -11,7 +11,7 @@ import { SeededRandom } from "../../src/util/random.ts";
 import { SnapshotCluster } from "../replica/snapshot-cluster.ts";
 import { GROUP } from "../support/log-node.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { some } from "../support/suite.ts";
+import { fullTest, some } from "../support/suite.ts";
 
 const IDS = [1, 2, 3];
 const TIMEOUT_MS = 2000;
@@ -261,23 +261,26 @@ describe.each(some([1, 2, 3], 1))("an unresponsive host (SEED=%d)", (seed) => {
     expect(await at.until(() => at.leads(other))).toBeLessThan(3 * CHECK_INTERVAL_MS);
   });
 
-  test("that wins an election keeps leadership until another host has reported itself responsive", async () => {
-    const at = await Watched.open(seed);
-    const [, one, other] = await at.roles();
-    at.host(one).silent();
-    await at.advance(SOON_MS);
-    at.cluster.network.isLost = ({ type, to }) => type === "heartbeatResponse" && to === one;
-    await at.leadBy(one);
-    // Entries are acknowledged meanwhile: the others can be reached and have all of the log.
-    const end = at.cluster.load();
-    await at.advance(3000);
-    expect(at.leads(one)).toBe(true);
-    expect(at.host(one).handedOverAt).toEqual([]);
-    expect(at.known(one)[other]).toBe(null);
-    at.cluster.network.isLost = () => false;
-    await at.until(() => !at.leads(one));
-    end();
-  });
+  fullTest(
+    "that wins an election keeps leadership until another host has reported itself responsive",
+    async () => {
+      const at = await Watched.open(seed);
+      const [, one, other] = await at.roles();
+      at.host(one).silent();
+      await at.advance(SOON_MS);
+      at.cluster.network.isLost = ({ type, to }) => type === "heartbeatResponse" && to === one;
+      await at.leadBy(one);
+      // Entries are acknowledged meanwhile: the others can be reached and have all of the log.
+      const end = at.cluster.load();
+      await at.advance(3000);
+      expect(at.leads(one)).toBe(true);
+      expect(at.host(one).handedOverAt).toEqual([]);
+      expect(at.known(one)[other]).toBe(null);
+      at.cluster.network.isLost = () => false;
+      await at.until(() => !at.leads(one));
+      end();
+    },
+  );
 
   test("transfers leadership once a node has almost the whole log", async () => {
     const at = await Watched.open(seed);

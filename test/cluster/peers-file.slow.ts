@@ -9,6 +9,7 @@ import {
 } from "../../src/cluster/gossip.ts";
 import { HELLO_ANSWER_CODEC, HELLO_CODEC, METHODS } from "../../src/cluster/messages.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { fullTest } from "../support/suite.ts";
 import { NODES, newCluster, openCluster, openWithLeader } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
@@ -229,7 +230,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     expect(at.lines.filter(({ message }) => message.includes("PEERS"))).toEqual([]);
   });
 
-  test("the peers file is written rarely", async () => {
+  fullTest("the peers file is written rarely", async () => {
     const at = await openWithLeader({ seed });
     await at.advance(1000);
     const first = at.disk("n1").peers;

@@ -1,9 +1,10 @@
 /** Goal: a planned stop interrupts no `atMostOnce` step. Method: nodes close or hand over under load, at moments that vary with the seed. */
 import { expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
+import { some } from "../support/suite.ts";
 import { StepsWorld } from "./steps-world.ts";
 
-const SEEDS = [1, 2, 3];
+const SEEDS = some([1, 2, 3], 1);
 const ONCE = { semantics: "atMostOnce", runOn: "others" } as const;
 
 /** Starts a run every millisecond while `stop` is in progress. Each must complete, with one call of its step. */
@@ -103,33 +104,35 @@ async function closeMs({ cluster }: StepsWorld, nodeId: string): Promise<number>
   return cluster.scheduler.now() - before;
 }
 
-test.each([
-  { runOn: "any", gapMs: 0 },
-  { runOn: "others", gapMs: 0 },
-  { runOn: "any", gapMs: 100 },
-] as const)(
-  "closing all nodes $gapMs ms apart interrupts no step on $runOn",
-  async ({ runOn, gapMs }) => {
-    const steps = await StepsWorld.open();
-    const { cluster, many } = steps;
-    const nodes = [...steps.others, steps.leader];
-    await cluster.advance(200);
-    await steps.start({ count: 1, ms: 2000, options: { ...ONCE, runOn } });
-    await cluster.advance(200);
-    const closed: Promise<number>[] = [];
-    for (const nodeId of nodes) {
-      closed.push(closeMs(steps, nodeId));
-      if (gapMs > 0) await cluster.advance(gapMs);
-    }
-    const took = await cluster.wait(Promise.all(closed));
-    await cluster.wait(Promise.all(nodes.map((nodeId) => cluster.start(nodeId))));
-    await cluster.waitForLeader();
-    const run = cluster.node(steps.leader).getRun(many, "w");
-    expect(await cluster.wait(run.waitForCompletion())).toHaveLength(1);
-    expect(Math.max(...took)).toBeLessThan(5000);
-    await cluster.close();
-  },
-);
+test.each(
+  some(
+    [
+      { runOn: "any", gapMs: 0 },
+      { runOn: "others", gapMs: 0 },
+      { runOn: "any", gapMs: 100 },
+    ] as const,
+    1,
+  ),
+)("closing all nodes $gapMs ms apart interrupts no step on $runOn", async ({ runOn, gapMs }) => {
+  const steps = await StepsWorld.open();
+  const { cluster, many } = steps;
+  const nodes = [...steps.others, steps.leader];
+  await cluster.advance(200);
+  await steps.start({ count: 1, ms: 2000, options: { ...ONCE, runOn } });
+  await cluster.advance(200);
+  const closed: Promise<number>[] = [];
+  for (const nodeId of nodes) {
+    closed.push(closeMs(steps, nodeId));
+    if (gapMs > 0) await cluster.advance(gapMs);
+  }
+  const took = await cluster.wait(Promise.all(closed));
+  await cluster.wait(Promise.all(nodes.map((nodeId) => cluster.start(nodeId))));
+  await cluster.waitForLeader();
+  const run = cluster.node(steps.leader).getRun(many, "w");
+  expect(await cluster.wait(run.waitForCompletion())).toHaveLength(1);
+  expect(Math.max(...took)).toBeLessThan(5000);
+  await cluster.close();
+});
 
 test("followers that restart in turn do not wait for the leader's steps", async () => {
   const steps = await StepsWorld.open();

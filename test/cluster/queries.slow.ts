@@ -7,6 +7,7 @@ import {
   QueryFailedError,
   WorkflowNotRegisteredError,
 } from "../../src/errors/index.ts";
+import { fullTest } from "../support/suite.ts";
 import { NODES, openWithWorkflows } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
@@ -74,13 +75,18 @@ describe.each(seeds(1, 6))("queries (SEED=%d)", (seed) => {
     );
   });
 
-  test("more concurrent queries than may be in flight to one node are all answered by it", async () => {
-    const at = await openWithWorkflows(seed, { n2: [sums] });
-    const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
-    await at.wait(run.signal("add", 4));
-    const requested = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
-    expect(new Set(await at.wait(Promise.all(requested)))).toEqual(new Set([4]));
-  });
+  fullTest(
+    "more concurrent queries than may be in flight to one node are all answered by it",
+    async () => {
+      const at = await openWithWorkflows(seed, { n2: [sums] });
+      const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
+      await at.wait(run.signal("add", 4));
+      const requested = Array.from({ length: 1000 }, () =>
+        at.node("n1").getRun("s").query("total"),
+      );
+      expect(new Set(await at.wait(Promise.all(requested)))).toEqual(new Set([4]));
+    },
+  );
 
   test("without a majority a query fails", async () => {
     const at = await openWithWorkflows(seed, { n1: [sums], n2: [sums], n3: [sums] });

@@ -13,6 +13,7 @@ import {
   registerModel,
 } from "../simulation/models.ts";
 import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
+import { fullTest } from "../support/suite.ts";
 import { NODES, openWithLeader, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
@@ -158,7 +159,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   ];
   for (const { by, trailingEntries, snapshots } of ways) {
     const name = `a follower that is cut off for five minutes under load catches up by ${by}, and can lead`;
-    test(name, async () => {
+    fullTest(name, async () => {
       // Slow ticks: five minutes have three thousand of them.
       const timing = { tickMs: 100 };
       const at = await open({ seed, trailingEntries, timing });

@@ -11,6 +11,7 @@ import { METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { InvalidArgumentError, PeerMismatchError } from "../../src/errors/index.ts";
 import { PUBLISHED_BYTES_MAX } from "../../src/model/commands/published.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { fullTest } from "../support/suite.ts";
 import { NODES, openWithWorkflows } from "./open.ts";
 import { seeds } from "./seeds.ts";
 
@@ -88,22 +89,25 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(run.workflowId).toBe("one");
   });
 
-  test("leadership stays when two nodes are each missing a definition that the other has", async () => {
-    const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
-    await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
-    await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
-    const before = leaders(at, "n2").length;
-    await at.advance(180_000);
-    expect(leaders(at, "n2")).toHaveLength(before);
-    expect(at.leader).toBe("n1");
-    expect(warnings(at, "n1")).toBe(1);
-    // When the run that kept it is over, leadership goes to where the other one can run.
-    await at.wait(at.node("n2").getRun("one").signal("go"));
-    await at.wait(at.node("n3").getRun("two").signal("go"));
-    await at.wait(at.node("n2").getRun("one").waitForCompletion());
-    expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
-    expect(at.leader).toBe("n3");
-  });
+  fullTest(
+    "leadership stays when two nodes are each missing a definition that the other has",
+    async () => {
+      const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
+      await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
+      await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
+      const before = leaders(at, "n2").length;
+      await at.advance(180_000);
+      expect(leaders(at, "n2")).toHaveLength(before);
+      expect(at.leader).toBe("n1");
+      expect(warnings(at, "n1")).toBe(1);
+      // When the run that kept it is over, leadership goes to where the other one can run.
+      await at.wait(at.node("n2").getRun("one").signal("go"));
+      await at.wait(at.node("n3").getRun("two").signal("go"));
+      await at.wait(at.node("n2").getRun("one").waitForCompletion());
+      expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
+      expect(at.leader).toBe("n3");
+    },
+  );
 
   test("leadership goes to the node that has the most definitions in use", async () => {
     const at = await open(seed, { n1: [], n2: [V1], n3: [V1, OTHER] });
@@ -116,19 +120,26 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(at.leader).toBe("n3");
   });
 
-  test("leadership moves because of definitions at most once a minute, even across leaders", async () => {
-    const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
-    const first = await at.wait(at.node("n2").startWorkflow(V1, undefined, { workflowId: "one" }));
-    await at.until(() => at.leader === "n2");
-    const moved = at.scheduler.now();
-    await at.wait(first.signal("go"));
-    await at.wait(first.waitForCompletion());
-    const two = await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
-    await at.wait(two.signal("go"));
-    expect(await at.wait(two.waitForCompletion())).toBe("other 1");
-    expect(at.leader).toBe("n3");
-    expect(at.scheduler.now() - moved).toBeGreaterThan(59_000);
-  });
+  fullTest(
+    "leadership moves because of definitions at most once a minute, even across leaders",
+    async () => {
+      const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
+      const first = await at.wait(
+        at.node("n2").startWorkflow(V1, undefined, { workflowId: "one" }),
+      );
+      await at.until(() => at.leader === "n2");
+      const moved = at.scheduler.now();
+      await at.wait(first.signal("go"));
+      await at.wait(first.waitForCompletion());
+      const two = await at.wait(
+        at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }),
+      );
+      await at.wait(two.signal("go"));
+      expect(await at.wait(two.waitForCompletion())).toBe("other 1");
+      expect(at.leader).toBe("n3");
+      expect(at.scheduler.now() - moved).toBeGreaterThan(59_000);
+    },
+  );
 
   test("a follower without the definition sees the run end, and one that registers it late catches up", async () => {
     const at = await open(seed, { n1: [V1], n2: [V1], n3: [] });

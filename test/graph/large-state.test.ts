@@ -3,6 +3,7 @@
 import { defineGraph, type Logger } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
+import { fullTest } from "../support/suite.ts";
 
 interface Book {
   title: string;
@@ -94,20 +95,23 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(await runtime.runWorkflow(graph, INPUT)).toEqual({ title: "Atlas" });
   });
 
-  test("a graph that stays too large to continue as new is undone before its history is full", async () => {
-    const { graph, options, undone } = book({ rounds: 1000, undoesEach: true });
-    await using runtime = await TestRuntime.open({ ...options, replay });
-    const run = await runtime.startWorkflow(graph, INPUT);
-    await expect(run.waitForCompletion()).rejects.toThrow("payloadBytesMax");
-    const rounds = undone.length - 1;
-    expect(undone).toEqual([
-      ...Array.from({ length: rounds }, (_, at) => rounds - 1 - at),
-      "reserve",
-    ]);
-    // Compensations have the name of their node.
-    expect(runtime.executions("read")).toBe(2 * rounds);
-    expect(await runtime.graph.getRun(run.workflowId).getStatus()).toMatchObject(STATUS);
-  });
+  fullTest(
+    "a graph that stays too large to continue as new is undone before its history is full",
+    async () => {
+      const { graph, options, undone } = book({ rounds: 1000, undoesEach: true });
+      await using runtime = await TestRuntime.open({ ...options, replay });
+      const run = await runtime.startWorkflow(graph, INPUT);
+      await expect(run.waitForCompletion()).rejects.toThrow("payloadBytesMax");
+      const rounds = undone.length - 1;
+      expect(undone).toEqual([
+        ...Array.from({ length: rounds }, (_, at) => rounds - 1 - at),
+        "reserve",
+      ]);
+      // Compensations have the name of their node.
+      expect(runtime.executions("read")).toBe(2 * rounds);
+      expect(await runtime.graph.getRun(run.workflowId).getStatus()).toMatchObject(STATUS);
+    },
+  );
 });
 
 test("a fork of a graph that failed for its size runs the undone nodes again", async () => {

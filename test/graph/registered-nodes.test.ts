@@ -5,7 +5,7 @@ import { type GraphNodeContext, UnknownGraphNodeError, WorkflowRuntime } from "r
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
 import { deferred } from "../support/promises.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest, slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 interface Count {
@@ -112,20 +112,23 @@ slowTest(
   },
 );
 
-test("a name that no member has registered is refused at the start, and when a node returns it", async () => {
-  const runtime = await open("n1");
-  runtime.graph.registerNode({
-    name: "add",
-    execute: (ctx: GraphNodeContext) => ({ nextNodes: [ctx.next("gone")] }),
-  });
-  const initialNodes = [{ nodeName: "nobody" }];
-  await expect(runtime.graph.startWorkflow({ ...START, initialNodes })).rejects.toThrow(
-    UnknownGraphNodeError,
-  );
-  const run = await runtime.graph.startWorkflow(START);
-  await expect(run.waitForCompletion()).rejects.toThrow('There is no graph node "gone"');
-  expect((await run.getStatus()).executed).toEqual([]);
-});
+fullTest(
+  "a name that no member has registered is refused at the start, and when a node returns it",
+  async () => {
+    const runtime = await open("n1");
+    runtime.graph.registerNode({
+      name: "add",
+      execute: (ctx: GraphNodeContext) => ({ nextNodes: [ctx.next("gone")] }),
+    });
+    const initialNodes = [{ nodeName: "nobody" }];
+    await expect(runtime.graph.startWorkflow({ ...START, initialNodes })).rejects.toThrow(
+      UnknownGraphNodeError,
+    );
+    const run = await runtime.graph.startWorkflow(START);
+    await expect(run.waitForCompletion()).rejects.toThrow('There is no graph node "gone"');
+    expect((await run.getStatus()).executed).toEqual([]);
+  },
+);
 
 test("a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
   const attempts: number[] = [];

@@ -8,12 +8,13 @@
 import { expect, test } from "vitest";
 import { randomFor, type SimRandom } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
+import { cases } from "../support/suite.ts";
 import { type CalmLog, makeCalmLog } from "./support/calm-log.ts";
 import { Replica } from "./support/replica.ts";
 import { allRows, shownRuns } from "./support/shown.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-const SEEDS = Number(process.env["SEEDS"] ?? 6);
+const SEEDS = Number(process.env["SEEDS"] ?? cases(6));
 const BATCHES = 80;
 const OTHERS = 4;
 

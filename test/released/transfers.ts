@@ -2,13 +2,14 @@
 import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
 import { type MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
 
 const ACCOUNTS = ["account-0", "account-1", "account-2", "account-3", "account-4"];
 /** Two clients for each node. */
 const CLIENTS = [...NODE_IDS, ...NODE_IDS];
 /** Transfers that may start between two calls of `progress`. It keeps the accounts' histories short however long a restart takes. */
-const STAGE_TRANSFERS_MAX = 2000;
+const STAGE_TRANSFERS_MAX = IS_FULL ? 2000 : 60;
 
 export class Transfers {
   readonly #cluster: MixedCluster;

@@ -3,7 +3,7 @@ import { defineQueue, defineWorkflow, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { type Context, workflowOf } from "../support/workflows.ts";
-import { describeModes, MODES, openIn, withPostgres } from "./modes.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 const ROUNDS = 3;
 
@@ -29,7 +29,7 @@ const FORMS: Readonly<Record<string, Round>> = {
 };
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
-describeModes(withPostgres(MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   for (const [form, changed] of Object.entries(FORMS))
     test(`runs in progress take the old branch in every iteration, others the new one, and the marker can be removed (${form})`, async () => {
       await using runtime = await openIn(mode, [looping(old)]);

@@ -10,7 +10,7 @@ import {
 } from "raftwork";
 import { expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { IS_SLOW } from "../support/suite.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { attempts, describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const counter = defineWorkflow({ name: "counter", version: 1 }, async (ctx, from: number) => {
@@ -78,7 +78,7 @@ describeModes(MODES, (mode, test) => {
   });
 
   test("a long loop across several runs ends with the right count", async () => {
-    const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
+    const [iterations, each] = [IS_FULL ? 600 : 180, 60];
     const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
       const count = await ctx.replicatedVar("count", from);
       while (count.value < from + each) await count.set(count.value + 1);

@@ -3,8 +3,8 @@ import { defineGraph, defineWorkflow, NonRetryableError, query, signal, update }
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { IS_FULL, IS_SLOW } from "../support/suite.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
+import { IS_FULL, some } from "../support/suite.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 interface State {
   balance: number;
@@ -55,7 +55,7 @@ const account = defineWorkflow(
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 const codeOf = (error: { code: string }): string => error.code;
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   for (const way of ["fork", "fresh run"])
     test(`a signal that waited when its run failed is handled once, in a ${way}`, async () => {
       const booked: number[] = [];
@@ -145,8 +145,8 @@ describeModes(withPostgres(CALL_MODES), (mode, test) => {
     expect((await run.describe()).status).toBe("cancelled");
   });
 
-  // The full suite adds one seed of kills each: inside, through the client, and on PostgreSQL.
-  const isLarge = mode.mode === "M1" ? IS_SLOW : IS_FULL && mode.mode.endsWith("SEED=1");
+  // On one node, and with one seed of kills each: inside, through the client, and on PostgreSQL.
+  const isLarge = IS_FULL && (mode.mode === "M1" || mode.mode.endsWith("SEED=1"));
   const count = isLarge ? 1000 : 30;
   test("concurrent top-ups over several continuations give the exact balance", async () => {
     await using runtime = await openIn(mode, [account], { historyEventsMax: count * 2 });
@@ -173,11 +173,16 @@ test("under a steady stream of signals the run continues, and keeps their order"
   expect((await run.query("state")).booked).toEqual(upTo(100));
 });
 
-test.each([
-  { historyEventsMax: 100 },
-  { historyBytesMax: 8000 },
-  { historyEventsMax: 100, idleEviction: 100 },
-])("a backlog that fills the history (%o) is handled", async (limits) => {
+test.each(
+  some(
+    [
+      { historyEventsMax: 100 },
+      { historyBytesMax: 8000 },
+      { historyEventsMax: 100, idleEviction: 100 },
+    ],
+    1,
+  ),
+)("a backlog that fills the history (%o) is handled", async (limits) => {
   await using runtime = await TestRuntime.open({ workflows: [account], ...limits });
   const run = await runtime.startWorkflow(account, EMPTY);
   const sent = await Promise.all(upTo(150).map((n) => run.signal("deposit", n).catch(codeOf)));

@@ -13,6 +13,7 @@ import {
 } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
+import { some } from "../support/suite.ts";
 import { describeModes, MODES, type Mode, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
@@ -340,7 +341,8 @@ describeModes(MODES, (mode, test) => {
     expect(story.text).toBe("pay cyd, pay bob, pay ada");
   });
 
-  for (const end of ["dismissed", "cut off"]) {
+  // The second case retries for an hour.
+  for (const end of some(["dismissed", "cut off"], 1)) {
     test(`fork: knows a refund that has failed and was ${end}`, async () => {
       const story = new Story("ship", "refund");
       const retry = { maximumAttempts: end === "dismissed" ? 1 : 1000 };

@@ -5,7 +5,7 @@
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 type Pay = (ctx: WorkflowContext, amount: number, outer: WorkflowContext) => Promise<unknown>;
 
@@ -46,7 +46,7 @@ function styled(style: (typeof STYLES)[number], pay: Pay): Pay {
 
 const STYLES = ["uses the outer ctx", "returns", "uses the outer ctx and returns"] as const;
 
-describeModes(CALL_MODES, (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("an update that has succeeded survives forks that are cancelled in their queue", async () => {
     let isFixed = false;
     const queue = defineQueue({ name: "accounts", concurrency: 1 });

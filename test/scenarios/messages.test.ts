@@ -3,11 +3,11 @@ import { defineWorkflow, matchesError, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { cases } from "../support/suite.ts";
-import { describeModes, eventsOf, MODES, openIn, withPostgres } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const HOUR = 3_600_000;
 
-describeModes(withPostgres(MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("no sleep ends early, in many runs of twenty at a time", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, seed: number) => {
       const from = ctx.now();

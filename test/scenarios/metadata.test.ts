@@ -10,7 +10,7 @@ import {
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 const tenants = new AsyncLocalStorage<string | undefined>();
 const tenancy: Interceptor = {
@@ -25,7 +25,7 @@ const leaf = defineWorkflow({ name: "leaf", version: 1 }, async (ctx) => ({
   inStep: await ctx.step("look", () => tenants.getStore()),
 }));
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("runs that a run or its step starts inherit, also after it continues", async () => {
     const root = defineWorkflow<number, unknown>(
       { name: "root", version: 1 },

@@ -64,7 +64,7 @@ const INSIDE: readonly Mode[] = [REPLAYED, ONE_NODE, ...THREE_NODES, ...KILLED];
 /** The quick suite has the hardest mode of one node, the slow one also that of three, the full one all. */
 export const MODES: readonly Mode[] = IS_FULL
   ? [...INSIDE, ...REMOTE, ...POSTGRES]
-  : [REPLAYED, ...(IS_SLOW ? [ONE_NODE, ...KILLED] : [])];
+  : [REPLAYED, ...(IS_SLOW ? KILLED : [])];
 
 /** For scenarios about compensations or the replay on followers, which the slow suite runs in M1 to M5. */
 export const CLUSTER_MODES: readonly Mode[] = IS_SLOW && !IS_FULL ? INSIDE : MODES;

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { EncodedInstance } from "../../src/model/values/value-types.ts";
 import { forgetTypes, Money, registerMoney } from "../support/money.ts";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, openIn, withPostgres } from "./modes.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 beforeEach(registerMoney);
 afterEach(forgetTypes);
@@ -18,7 +18,7 @@ const addOne = defineWorkflow({ name: "addOne", version: 1 }, async (_ctx, sum: 
 );
 const centsOf = (value: unknown): number => (value as Money).cents;
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("every kind of value carries an instance", async () => {
     const till = defineWorkflow<Money, Money>({ name: "till", version: 1 }, async (ctx, input) => {
       if (input.cents === 0) return ctx.continueAsNew(input.plus(1));

@@ -1,12 +1,12 @@
 /** Goal: scenarios of runs that are paused, resumed and retried. Method: one node and three, in every mode. */
 import { defineGraph, defineWorkflow } from "raftwork";
 import { expect } from "vitest";
-import { CALL_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 /** One attempt per minute. */
 const EACH_MINUTE = { initialInterval: "1m", backoffCoefficient: 1, jitter: "none" } as const;
 
-describeModes(CALL_MODES, (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("pause: a run stays paused across a crash, and resumes where it stopped", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const first = await ctx.step("first", () => 1);

@@ -11,10 +11,10 @@ import {
 } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { IS_SLOW } from "../support/suite.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
-const MANY = IS_SLOW ? 100 : 12;
+const MANY = IS_FULL ? 100 : 12;
 
 interface Span {
   readonly workflowId: string;

@@ -3,7 +3,7 @@ import { defineWorkflow, query, signal, update, ValidationError } from "raftwork
 import { expect } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 /** Not idempotent, so a schema that is applied twice shows. */
 const cents = z.number().transform((euros) => euros * 100);
@@ -75,7 +75,7 @@ const payer = defineWorkflow({ name: "payer", version: 1 }, async (ctx, way: str
   return outcomes;
 });
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("a signal that a workflow sends by id or name is checked by its receiver's schema", async () => {
     await using runtime = await openIn(mode, [till, payer]);
     for (const way of ["id", "child", "start", "starting"]) {

@@ -2,11 +2,11 @@
 import { defineWorkflow, type RunFilter, type RunSummary } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { IS_SLOW } from "../support/suite.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 /** Number of runs that start while others are listed. */
-const NEWCOMERS = IS_SLOW ? 1000 : 16;
+const NEWCOMERS = IS_FULL ? 1000 : 16;
 
 async function idsOf(runtime: ScenarioRuntime, filter: RunFilter): Promise<string[]> {
   const { runs, nextCursor } = await runtime.listRuns(filter);

@@ -1,7 +1,7 @@
 /** Goal: `describe()` lists the signals that no wait or handler has consumed. Method: runs that get misspelt and early signals. */
 import { defineGraph, defineWorkflow, type WorkflowRun } from "raftwork";
 import { expect } from "vitest";
-import { CALL_MODES, describeModes, openIn } from "./modes.ts";
+import { describeModes, MODES, openIn } from "./modes.ts";
 
 const approval = defineWorkflow({ name: "approval", version: 1 }, async (ctx) => {
   ctx.onSignal("note", { exclusive: true, handle: (scoped) => scoped.sleep("1m") });
@@ -20,7 +20,7 @@ async function namesOf(run: Pick<WorkflowRun, "describe">): Promise<string[]> {
   return (await run.describe()).unconsumedSignals.map(({ name }) => name);
 }
 
-describeModes(CALL_MODES, (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("unconsumed signals are listed until they are consumed, and after the run has completed", async () => {
     await using runtime = await openIn(mode, [approval]);
     const run = await runtime.startWorkflow(approval);

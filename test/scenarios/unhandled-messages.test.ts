@@ -2,7 +2,7 @@
 import { defineWorkflow, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, openIn, type ScenarioRuntime } from "./modes.ts";
+import { describeModes, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 
@@ -40,7 +40,7 @@ function openBank() {
   return { account, sender, broken, booked: () => [...keys.values()] };
 }
 
-describeModes(CALL_MODES, (mode, test) => {
+describeModes(MODES, (mode, test) => {
   for (const end of ["terminate", "cancel", "runTimeout", "failure"] as const) {
     test(`after ${end}, waiting messages are accepted again, and the one that was in progress is not`, async () => {
       const { account, sender, booked } = openBank();

@@ -8,6 +8,7 @@ import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
 import { GroupCalls } from "../../src/workflow/calls/calls.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { fullTest } from "../support/suite.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } };
@@ -131,7 +132,7 @@ test("all nodes have the same causes, and runs that retention deletes leave them
   expect(await causesOfNodes()).toEqual([expect.stringMatching(/^\S+ job$/)]);
 });
 
-test("causes beyond the 200 largest are counted as other", async () => {
+fullTest("causes beyond the 200 largest are counted as other", async () => {
   await using served = await openServed(WORKFLOWS);
   const word = (at: number): string =>
     `${at}`.replace(/\d/g, (digit) => "abcdefghij"[+digit] ?? "");

@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { NODES, openWithLeader } from "../cluster/open.ts";
 import { deferred } from "../support/promises.ts";
+import { fullTest } from "../support/suite.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 /** `errors` has the error of each page that cannot be read. */
@@ -87,7 +88,7 @@ test("an action on a cause leaves the dead letters of other causes", async () =>
   expect((await a.waitForCompletion()).read).toEqual([2]);
 });
 
-test("retry reaches more dead letters than a status lists", async () => {
+fullTest("retry reaches more dead letters than a status lists", async () => {
   const pages = Array.from({ length: 250 }, (_, at) => at);
   const errors = new Map(pages.map((page) => [page, "OCR is down"]));
   const scan = scanner(errors);

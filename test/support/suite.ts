@@ -4,6 +4,8 @@
  * - `npm test`, the quick suite: the short tests, with fixed seeds.
  * - `npm run test:slow`, which the gate runs: also the slow tests, with fixed seeds.
  * - `npm run test:full`, which `.ci/run --full` runs: also the long forms, more seeds and new ones.
+ *
+ * The first two leave the files in test/costly.txt to the next one.
  */
 import { test, vi } from "vitest";
 
@@ -34,9 +36,9 @@ export function some<T>(all: readonly T[], count: number): T[] {
   return all.filter((_, at) => Math.floor(at / step) !== Math.floor((at - 1) / step));
 }
 
-/** Number of cases of a property test: all of them in the slow suite, a fifth in the quick suite. */
+/** Number of cases of a property test: all of them in the full suite, otherwise a fifth. */
 export function cases(count: number): number {
-  return IS_SLOW ? count : Math.ceil(count / 5);
+  return IS_FULL ? count : Math.ceil(count / 5);
 }
 
 /** Declares a test that the quick suite leaves out. */
