@@ -3,15 +3,7 @@ import { defineWorkflow, matchesError, RetryAfter, type StepContext } from "raft
 import { expect } from "vitest";
 import { deferred, errorOf } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import {
-  attempts,
-  describeModes,
-  eventsOf,
-  MODES,
-  openIn,
-  withPostgres,
-  withQuickCluster,
-} from "./modes.ts";
+import { attempts, describeModes, eventsOf, MODES, openIn, withPostgres } from "./modes.ts";
 
 class CardDeclined extends Error {
   override readonly name = "CardDeclined";
@@ -19,7 +11,7 @@ class CardDeclined extends Error {
 
 const FAST = { initialInterval: 10, jitter: "none" } as const;
 
-describeModes(withQuickCluster(withPostgres(MODES), "a step that fails twice"), (mode, test) => {
+describeModes(withPostgres(MODES), (mode, test) => {
   test("a step that fails twice runs three times; the history lists the attempts", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(

@@ -43,7 +43,7 @@ export default class PlainReporter implements Reporter {
 
 function linesOf(error: SerializedError): string[] {
   const { name = "Error", message, diff = "", stacks = [], cause } = error;
-  const lines = stripVTControlCharacters(`${name}: ${message}\n${diff}`)
+  const lines = stripVTControlCharacters(`${name}: ${message}\n${String(diff)}`)
     .split("\n")
     .filter((line) => line.trim() !== "");
   const left = lines.length - MESSAGE_LINES_MAX;
