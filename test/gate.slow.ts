@@ -2,7 +2,7 @@
 // `.ci/run`, with an `npm` that only records its arguments; vitest lists the files that they select.
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { temporaryDirectory } from "./support/directories.ts";
@@ -87,7 +87,8 @@ test("the quick suite leaves out just the costly files, has files of every folde
   const quick = listed();
   expect(quick.toSorted()).toEqual(all.filter((path) => !costly.includes(path)));
   expect(files).toEqual(expect.arrayContaining(costly));
-  const folders = (paths: string[]) => new Set(paths.map((path) => dirname(path).split("/")[1]));
+  const folders = (paths: string[]) =>
+    new Set(paths.flatMap((path) => path.split("/").slice(1, -1)[0] ?? []));
   expect(folders(quick)).toEqual(folders(all));
   expect(listed("test").toSorted()).toEqual(all);
 });

@@ -5,7 +5,7 @@ import { type GraphNodeContext, UnknownGraphNodeError, WorkflowRuntime } from "r
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { temporaryDirectory } from "../support/directories.ts";
 import { deferred } from "../support/promises.ts";
-import { fullTest, slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 
 interface Count {
@@ -71,7 +71,7 @@ class Add {
   }
 }
 
-slowTest(
+fullTest(
   "all members report each executed graph node, each runs on the right member, and the others continue without the leader",
   async () => {
     const first = await open("n1");

@@ -421,7 +421,7 @@ describe("the machine", () => {
       expect(bench.machine.machineTime).toBe(oracle.time);
       expectSameRuns(bench, oracle);
     });
-    fc.assert(property, { seed: 90, numRuns: cases(5000) });
+    fc.assert(property, { seed: 90, numRuns: 5000 });
     expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
   });
 

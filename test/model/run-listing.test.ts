@@ -18,7 +18,7 @@ import { keysOfAttribute } from "../../src/model/state/attribute.ts";
 import { orderedNumber } from "../../src/model/state/key-parts.ts";
 import { type RunName, runKey, statusKey } from "../../src/model/state/state-keys.ts";
 import type { StateRow } from "../../src/model/state/state-reader.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest, slowTest } from "../support/suite.ts";
 
 interface Row extends ListedRun {
   readonly startedAt: number;
@@ -300,7 +300,7 @@ describe("a listing", () => {
     expect(runs.page(ALL, ends).runs).toEqual([{ ...one, status: "failed" }]);
   });
 
-  slowTest("finds rare runs among many, in the overall order, whatever their status", () => {
+  fullTest("finds rare runs among many, in the overall order, whatever their status", () => {
     // One scan of the running runs ends far above where one of the completed ones does.
     const rows = Array.from({ length: 4000 }, (_, at): Row => {
       const status = at % 2 === 0 || at > 2400 ? "running" : "completed";

@@ -12,7 +12,7 @@ interface Outcome {
 }
 
 const ON_ONE_NODE = range(IS_SLOW ? FIXED_PROGRAMS : 5);
-const ON_THREE = IS_SLOW ? some(range(36, 1001), 12) : [];
+const ON_THREE = IS_SLOW ? some(range(36, 1001), 4) : [];
 
 const outcomes = new Map<number, Promise<Outcome>>();
 

@@ -14,7 +14,7 @@ import { RunHandle } from "../../src/api/run-handle.ts";
 import type { EventsAnswer, WorkflowService } from "../../src/api/service.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
 import { collect } from "../support/promises.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, item: string) => {
   const status = await ctx.replicatedVar("status", "new");
@@ -169,7 +169,7 @@ describe("history", () => {
     await expect(next).rejects.toThrow("seen enough");
   });
 
-  slowTest("a history of thousands of events is read to its end, and replayed", async () => {
+  fullTest("a history of thousands of events is read to its end, and replayed", async () => {
     const long = defineWorkflow({ name: "long", version: 1 }, async (ctx) => {
       const count = await ctx.replicatedVar("count", 0);
       for (let at = 0; at < 2500; at += 1) await count.update((value) => value + 1);

@@ -7,7 +7,7 @@ import { checkOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { deferred } from "../support/promises.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { makeWorld, openNode, type World, within } from "./virtual-node.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: unknown) =>
@@ -200,7 +200,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  slowTest("five thousand starts at once all complete", async () => {
+  fullTest("five thousand starts at once all complete", async () => {
     const { world, runtime } = await open();
     const runs = Array.from({ length: 5000 }, (_, at) => runtime.runWorkflow(echo, at));
     const results = await within(world, Promise.all(runs));

@@ -2,11 +2,11 @@
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("fork: a fixed program resumes at the failed step", async () => {
     const keys: string[] = [];
     const order = (isMended: boolean): WorkflowDefinition<number, string> =>

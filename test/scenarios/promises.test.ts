@@ -5,14 +5,7 @@
 import { defineWorkflow, query, type WorkflowContext } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
-import {
-  CALL_MODES,
-  describeModes,
-  eventsOf,
-  openIn,
-  type ScenarioRuntime,
-  withPostgres,
-} from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn, type ScenarioRuntime } from "./modes.ts";
 
 type Ids = Record<string, string>;
 
@@ -49,7 +42,7 @@ async function idOf(
   return ids[name] ?? "";
 }
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("any caller with the id can resolve a promise; the first settlement wins", async () => {
     await using runtime = await openIn(mode, [waiting]);
     const run = await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
 import { cases } from "../support/suite.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn, withPostgres } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: unknown) =>
   ctx.step("echo", () => input),
@@ -17,7 +17,7 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
   throw Object.assign(new RangeError("no luck"), { code: "E_LUCK" });
 });
 
-describeModes(withPostgres(CALL_MODES), (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("a run returns its step's value; its history is start, step, end", async () => {
     await using runtime = await openIn(mode, [echo]);
     const run = await runtime.startWorkflow(echo, "hello", { workflowId: "hello" });

@@ -3,7 +3,7 @@ import { defineWorkflow, update } from "raftwork";
 import { expect } from "vitest";
 import { z } from "zod";
 import { errorOf } from "../support/promises.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
+import { describeModes, eventsOf, MODES, openIn } from "./modes.ts";
 
 const cents = z
   .number()
@@ -28,7 +28,7 @@ const wallet = defineWorkflow(
 
 const ada = { workflowId: "ada" };
 
-describeModes(CALL_MODES, (mode, test) => {
+describeModes(MODES, (mode, test) => {
   test("one call to a short workflow starts one run, which answers it", async () => {
     const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
       ctx.onUpdate("receipt", { handle: () => "paid" });

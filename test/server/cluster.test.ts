@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest, slowTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { got } from "./support/served.ts";
 
@@ -92,7 +92,7 @@ test("audit lines are written at every level except silent, and to a custom logg
   expect(isWritten({ logger: recordingLogger([], {}) })).toBe("as all else");
 });
 
-slowTest("a learner under a configured votersMax is ready, and takes over on request", async () => {
+fullTest("a learner under a configured votersMax is ready, and takes over on request", async () => {
   const directory = temporaryDirectory();
   const nodes: WorkflowRuntime[] = [];
   onTestFinished(async () => {

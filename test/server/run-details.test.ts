@@ -21,7 +21,7 @@ import { bought, officeWorkflows } from "../page/office.ts";
 import { busyShopWorkflows } from "../page/shop.ts";
 import { openThreeNodes } from "../page/three-nodes.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
@@ -287,7 +287,7 @@ test("queries, updates and promises come with their schemas, and another input i
   }
 });
 
-slowTest("every node reports a step that runs on the leader or on another node", async () => {
+fullTest("every node reports a step that runs on the leader or on another node", async () => {
   const directory = temporaryDirectory();
   const nodes = await openThreeNodes(directory, 1);
   onTestFinished(async () => {

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { seal } from "../../src/storage/base/checksum.ts";
 import { encodeWatermark } from "../../src/storage/journal/records.ts";
-import { IS_SLOW, some } from "../support/suite.ts";
+import { IS_FULL, some } from "../support/suite.ts";
 import {
   bytesIn,
   expectNoSilentLoss,
@@ -346,7 +346,7 @@ describe("a flipped bit in a table is refused", () => {
 
 describe("the WITNESS", () => {
   test("with any bit of one of its two slots flipped is read from the other: nothing is lost", async () => {
-    for (let at = 0; at < 64; at += IS_SLOW ? 1 : 13) {
+    for (let at = 0; at < 64; at += IS_FULL ? 1 : 13) {
       for (const slot of [0, 4096]) {
         const verdict = await judge(closed, (files) =>
           flipBit(files, "WITNESS", { at: slot + at, bit: at % 8 }),
@@ -357,7 +357,7 @@ describe("the WITNESS", () => {
   });
 
   test("is refused with any bit of both flipped", async () => {
-    for (let at = 0; at < 64; at += IS_SLOW ? 1 : 7) {
+    for (let at = 0; at < 64; at += IS_FULL ? 1 : 7) {
       await expectRefused(closed, (files) => {
         for (const slot of [0, 4096]) flipBit(files, "WITNESS", { at: slot + at, bit: at % 8 });
       });

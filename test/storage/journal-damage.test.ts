@@ -1,7 +1,7 @@
 // Corruption of the journal of a real data directory, and parts of the directory that are older than others. Same method as
 // damage.test.ts; byte-level cases are in journal-opening.test.ts.
 import { beforeAll, describe, expect, test } from "vitest";
-import { IS_SLOW, slowTest } from "../support/suite.ts";
+import { IS_FULL, slowTest } from "../support/suite.ts";
 import {
   bytesIn,
   type Files,
@@ -112,7 +112,7 @@ slowTest("a flipped bit in any frame but the last one is refused", async () => {
     if (name === filesOf(killed.files).at(-1)) frames.pop();
     for (const { at, number } of frames) {
       const length = writtenBytes(bytes, at);
-      for (let offset = number % 40; offset < length; offset += IS_SLOW ? 40 : 400) {
+      for (let offset = number % 40; offset < length; offset += IS_FULL ? 40 : 400) {
         const verdict = await judge(killed, (files) => {
           flipBit(files, name, { at: at + offset, bit: offset % 8 });
         });

@@ -12,7 +12,7 @@ import {
 import { CallerMismatchError, nameDifference } from "../../src/transport/identity.ts";
 import type { CallTarget, IncomingRpc } from "../../src/transport/transport.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { slowTest } from "../support/suite.ts";
+import { fullTest, slowTest } from "../support/suite.ts";
 import { CLUSTER, introduce, NETS, type Net, type TestNode } from "./nets.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -105,7 +105,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(answers.map(textOf)).toEqual(answers.map((_, at) => `${at}`));
   });
 
-  slowTest("thousands of calls that end or are aborted do not break a call in flight", async () => {
+  fullTest("thousands of calls that end or are aborted do not break a call in flight", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { handler, started, aborted } = waitForever(net);

@@ -19,7 +19,7 @@ import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
 import { deferred } from "../support/promises.ts";
-import { slowTest, testSeed } from "../support/suite.ts";
+import { fullTest, slowTest, testSeed } from "../support/suite.ts";
 import { EVENTUALLY, LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
 
@@ -272,7 +272,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     expect(answer).toEqual(new Uint8Array([1]));
   });
 
-  slowTest("memory does not grow over thousands of streams", async () => {
+  fullTest("memory does not grow over thousands of streams", async () => {
     const a = await node("a");
     const { transport } = await node("b");
     const call = (): Promise<unknown> =>
