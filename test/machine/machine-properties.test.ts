@@ -10,7 +10,7 @@ import { historyOf, operationsOf, parseHistoryKey } from "../../src/model/state/
 import { encodeBatch } from "../../src/model/wire/batch.ts";
 import { compareUtf8 } from "../../src/util/utf8-order.ts";
 import { command as anyCommand } from "../model/support/commands.ts";
-import { cases, slowTest } from "../support/suite.ts";
+import { cases, IS_FULL, slowTest } from "../support/suite.ts";
 import {
   admit,
   attemptFailed,
@@ -393,7 +393,7 @@ describe("the machine", () => {
     fc.assert(property, { seed: 82, numRuns: cases(100) });
   });
 
-  slowTest("matches the oracle, and covers every outcome (SEED=90)", () => {
+  slowTest("matches the oracle, and in the full suite covers every outcome (SEED=90)", () => {
     const met = new Set<string>();
     const property = fc.property(groups, (played) => {
       const bench = new Bench();
@@ -421,8 +421,9 @@ describe("the machine", () => {
       expect(bench.machine.machineTime).toBe(oracle.time);
       expectSameRuns(bench, oracle);
     });
-    fc.assert(property, { seed: 90, numRuns: 5000 });
-    expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
+    fc.assert(property, { seed: 90, numRuns: cases(5000) });
+    // The rarest outcomes need all cases.
+    if (IS_FULL) expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
   });
 
   test("applies arbitrary well-formed commands (SEED=84)", () => {
