@@ -1,6 +1,7 @@
 /** Goal: a planned stop interrupts no `atMostOnce` step. Method: nodes close or hand over under load, at moments that vary with the seed. */
 import { expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
+import { STEP_PLACEMENT } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 import { StepsWorld } from "./steps-world.ts";
 
@@ -137,7 +138,9 @@ test.each(
 test("followers that restart in turn do not wait for the leader's steps", async () => {
   const steps = await StepsWorld.open();
   const { cluster } = steps;
-  await steps.start({ count: 1, ms: 60_000, options: { ...ONCE, runOn: "any" } });
+  // The step must run on the leader, also in the mode that keeps "any" off it.
+  const runOn = STEP_PLACEMENT === "others" ? "leader" : "any";
+  await steps.start({ count: 1, ms: 60_000, options: { ...ONCE, runOn } });
   await cluster.advance(200);
   for (const nodeId of steps.others) {
     expect(await cluster.wait(closeMs(steps, nodeId))).toBeLessThan(100);
