@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { NodeCluster } from "../support/cluster.ts";
+import { withoutStacks } from "../support/stacks.ts";
 import { NODES, openWithLeader, pause } from "./open.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
@@ -229,7 +230,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       await at.close();
       return { histories, events, starts: outside.starts, told };
     };
-    const first = await journal();
-    expect(await journal()).toEqual(first);
+    const first = await withoutStacks(journal);
+    expect(await withoutStacks(journal)).toEqual(first);
   });
 });

@@ -6,6 +6,7 @@ import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { GraphNodeRegistry } from "../../src/graph/graph-registry.ts";
+import { withoutStacks } from "../support/stacks.ts";
 import { type Paper, paperGraph } from "./recorded-graph.ts";
 
 const INPUT = { initialState: { pages: 0, texts: {}, notes: [] } };
@@ -13,13 +14,7 @@ const INPUT = { initialState: { pages: 0, texts: {}, notes: [] } };
 /** Returns the recorded history of that name, recording it first if it is missing. */
 async function recorded(name: string, record: () => Promise<string>): Promise<string> {
   const path = fileURLToPath(new URL(`histories/${name}.txt`, import.meta.url));
-  if (!existsSync(path)) {
-    const { stackTraceLimit } = Error;
-    // Keep source paths out of the recording.
-    Error.stackTraceLimit = 0;
-    writeFileSync(path, await record());
-    Error.stackTraceLimit = stackTraceLimit;
-  }
+  if (!existsSync(path)) writeFileSync(path, await withoutStacks(record));
   return readFileSync(path, "utf8");
 }
 

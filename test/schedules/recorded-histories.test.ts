@@ -6,6 +6,7 @@ import { defineWorkflow } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { scheduleWorkflow } from "../../src/schedules/schedule.ts";
+import { withoutStacks } from "../support/stacks.ts";
 
 const report = defineWorkflow({ name: "report", version: 1 }, async (ctx, lasts: `${number}m`) => {
   await ctx.sleep(lasts);
@@ -57,13 +58,8 @@ const CURRENT_RULES = 2;
 
 test.each([1, 2])("the history of a schedule under rules %d is replayed", async (rules) => {
   const path = fileURLToPath(new URL(`histories/schedule-${rules}.txt`, import.meta.url));
-  if (rules === CURRENT_RULES && !existsSync(path)) {
-    const { stackTraceLimit } = Error;
-    // Keep source paths out of the recording.
-    Error.stackTraceLimit = 0;
-    writeFileSync(path, await record());
-    Error.stackTraceLimit = stackTraceLimit;
-  }
+  if (rules === CURRENT_RULES && !existsSync(path))
+    writeFileSync(path, await withoutStacks(record));
   const history = readFileSync(path, "utf8");
   expect(history.split("\n").length).toBeGreaterThan(100);
   expect((await replayHistory(scheduleWorkflow, history)).mismatches).toEqual([]);

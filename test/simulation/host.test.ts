@@ -1,6 +1,7 @@
 // Goal: whole nodes keep their guarantees under any faults. Method: the host simulator (host/simulation.ts); fixed-seeds.test.ts runs
 // its seeds without learners.
 import { describe, expect, test } from "vitest";
+import { withoutStacks } from "../support/stacks.ts";
 import { IS_SLOW, slowTest, some } from "../support/suite.ts";
 import { FAULTS, planOf } from "./host/plan.ts";
 import { runHostSeed } from "./host/run-seed.ts";
@@ -16,7 +17,11 @@ describe("clusters of whole nodes", () => {
   }
 
   slowTest("a seed is deterministic", async () => {
-    const [one, other] = [await runHostSeed({ seed: 12 }), await runHostSeed({ seed: 12 })];
+    const run = (): Promise<unknown> => withoutStacks(() => runHostSeed({ seed: 12 }));
+    const one = await run();
+    // Other work in the event loop, as the test runner has, must not matter.
+    const noise = setInterval(() => setImmediate(() => {}), 1);
+    const other = await run().finally(() => clearInterval(noise));
     expect(one).toMatchObject({ isGood: true });
     expect(other).toEqual(one);
   });

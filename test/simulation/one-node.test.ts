@@ -2,6 +2,7 @@
 // `npm run sim:one-node` runs many more seeds.
 import { describe, expect, test } from "vitest";
 import { CRASH_POINTS } from "../../src/storage/memory-disk.ts";
+import { withoutStacks } from "../support/stacks.ts";
 import { fullTest, IS_FULL, IS_SLOW, range } from "../support/suite.ts";
 import { runSeed, type SeedReport } from "./one-node.ts";
 
@@ -31,6 +32,7 @@ describe("one node that crashes repeatedly", () => {
   });
 
   test("a seed is deterministic", async () => {
-    expect(await runSeed(7)).toEqual(await runSeed(7));
+    const run = (): Promise<unknown> => withoutStacks(() => runSeed(7));
+    expect(await run()).toEqual(await run());
   });
 });
