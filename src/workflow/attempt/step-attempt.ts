@@ -20,11 +20,9 @@ export type AttemptEnd =
 
 interface StepAttemptOptions extends StepRunOptions {
   readonly work: StepWork;
-  readonly scheduler: Scheduler;
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
   /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
-  /** The part of the run's slot that an attempt uses. */
   readonly slot: StepRunOptions["slot"] & { closures: number; readonly trace: string | undefined };
   owner: AttemptOwner;
 }
@@ -63,22 +61,26 @@ export class StepAttempt {
 
   /** Time since the function was called, in whole ms. */
   get tookMs(): number {
-    return Math.floor(this.#options.scheduler.now() - this.#startedAt);
+    return Math.floor(this.#options.node.scheduler.now() - this.#startedAt);
   }
 
   get progress(): AttemptProgress {
-    const { scheduler, owner } = this.#options;
+    const { node, owner } = this.#options;
     const at = heartbeatTimes.get(this);
     if (at === undefined) return { tookMs: this.tookMs, heartbeat: null };
-    const heartbeat = { ageMs: Math.floor(scheduler.now() - at), details: owner.heartbeatBefore() };
+    const heartbeat = {
+      ageMs: Math.floor(node.scheduler.now() - at),
+      details: owner.heartbeatBefore(),
+    };
     return { tookMs: this.tookMs, heartbeat };
   }
 
   /** Calls the function. */
   start(): void {
-    const { work, slot, scheduler, node } = this.#options;
-    this.#startedAt = scheduler.now();
-    this.#startClock();
+    const { work, slot, node } = this.#options;
+    this.#startedAt = node.scheduler.now();
+    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work.settings;
+    if ((timeoutMs ?? totalTimeoutMs ?? heartbeatTimeoutMs) !== null) this.#startClock();
     const span = activeTracing(node.logger)?.attempt(this.#options, slot.trace) ?? null;
     this.#span = span;
     let result: unknown;
@@ -123,7 +125,7 @@ export class StepAttempt {
 
   /** Records a heartbeat. */
   beat(): void {
-    heartbeatTimes.set(this, this.#options.scheduler.now());
+    heartbeatTimes.set(this, this.#options.node.scheduler.now());
     this.#clock?.beat();
   }
 
@@ -135,16 +137,16 @@ export class StepAttempt {
   }
 
   #startClock(): void {
-    const { work, totalLeftMs: totalMs, scheduler } = this.#options;
-    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
-    if (timeoutMs === null && totalTimeoutMs === null && heartbeatMs === null) return;
+    const { work, totalLeftMs: totalMs, node } = this.#options;
+    const { timeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
     const bounds = { timeoutMs, totalMs, heartbeatMs };
-    this.#clock = new AttemptClock(scheduler, bounds, this.#outOfTime.bind(this));
+    this.#clock = new AttemptClock(node.scheduler, bounds, this.#outOfTime.bind(this));
   }
 
   #outOfTime(bound: ClockBound): void {
     if (this.#hasEnded) return;
-    const { stepName, work } = this.#options;
+    const { operation, work } = this.#options;
+    const stepName = operation.name;
     const { timeoutMs, heartbeatTimeoutMs } = work.settings;
     const error =
       bound === "total"
@@ -161,7 +163,7 @@ export class StepAttempt {
     if (commit === null) return expire();
     // The database decides the outcome of a commit. The function gets one more macrotask to return it.
     this.step.signalAbort(error);
-    void commit.then(() => this.#options.scheduler.setImmediate(expire));
+    void commit.then(() => this.#options.node.scheduler.setImmediate(expire));
   }
 
   /** Waits until the attempt's stream chunks are committed, then reports its result. */

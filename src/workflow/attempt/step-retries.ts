@@ -104,16 +104,23 @@ export type NextAttempt =
   /** Fail the step because of this many interruptions. */
   | { readonly type: "interrupted"; readonly interruptions: number };
 
-/** What a task knows about its step when it starts. */
-export interface StepBefore {
-  /** The step's record in the state, if any. */
-  readonly known: PendingOperation | undefined;
-  readonly isAtMostOnce: boolean;
-  /** True if an earlier leader, an earlier process on this node or the source of a fork may have started an attempt. */
-  readonly mayHaveStarted: boolean;
-  /** True if the record only marks the step as not started. */
-  readonly isNotedNotStarted: boolean;
-}
+/**
+ * What a task knows about the latest attempt of its step.
+ *
+ * - `none`: this task has started none, and no earlier task has left one without a result.
+ * - `markedNotStarted`: likewise, and a note in the log tells that to the next leader.
+ * - `recorded`: its start is in the log, and its function has not been called.
+ * - `started`: it is running, or has ended with a result or an error.
+ * - `lost`: it may have started, and its node or its leader is gone. The step may be what crashed that node.
+ * - `givenUp`: it has started, and its node has aborted it in good order.
+ */
+export type AttemptStart =
+  | "none"
+  | "markedNotStarted"
+  | "recorded"
+  | "started"
+  | "lost"
+  | "givenUp";
 
 /** A long-running attempt and its worker. */
 interface LongRunningAttempt {
@@ -127,34 +134,25 @@ export function longRunningAttempt(known: PendingOperation | undefined): LongRun
   return attempt === 0 || replicaId === 0 ? null : { attempt, replicaId };
 }
 
-/** Decides a task's first attempt. Earlier tasks of the step may have started others. */
-export function firstAttempt(step: StepBefore): NextAttempt {
-  const { known, isAtMostOnce, mayHaveStarted, isNotedNotStarted } = step;
-  const failed = known?.attempt ?? 0;
-  const { startedAttempt: started = 0, interruptions = 0 } = known?.progress ?? {};
-  if (isAtMostOnce) {
-    if (mayHaveStarted) return { type: "interrupted", interruptions: 1 };
-    return { type: "recordStart", attempt: 1, interrupted: false };
-  }
-  if (mayHaveStarted) return after(Math.max(failed + 1, started), interruptions + 1);
-  if (isNotedNotStarted || known === undefined) return { type: "run" };
-  return { type: "recordStart", attempt: failed + 1, interrupted: false };
-}
+const RUN: NextAttempt = { type: "run" };
 
-/**
- * Decides what follows a lost remote attempt. `isReleased`: the worker released it cleanly, so it is no sign that the step crashes its
- * process.
- */
-export function attemptAfterLoss(
-  { known, isAtMostOnce }: Pick<StepBefore, "known" | "isAtMostOnce">,
-  { attempt, isReleased }: { readonly attempt: number; readonly isReleased: boolean },
+/** Decides how the next attempt of a step starts. `attempts` is the task's latest attempt or 0, and `known` the step's row in the state. */
+export function nextAttempt(
+  start: Exclude<AttemptStart, "recorded">,
+  attempts: number,
+  known: PendingOperation | undefined,
+  isAtMostOnce: boolean,
 ): NextAttempt {
-  if (isAtMostOnce) return { type: "interrupted", interruptions: 1 };
-  if (isReleased) return { type: "recordStart", attempt: attempt + 1, interrupted: false };
-  return after(attempt, (known?.progress?.interruptions ?? 0) + 1);
-}
-
-function after(attempt: number, interruptions: number): NextAttempt {
+  const isNew = start === "none" && known === undefined && !isAtMostOnce;
+  if (isNew || start === "markedNotStarted") return RUN;
+  const isUnknown = start === "lost" || start === "givenUp";
+  if (isUnknown && isAtMostOnce) return { type: "interrupted", interruptions: 1 };
+  const failed = known?.attempt ?? 0;
+  if (start !== "lost")
+    return { type: "recordStart", attempt: Math.max(attempts, failed) + 1, interrupted: false };
+  const { startedAttempt = 0, interruptions: before = 0 } = known?.progress ?? {};
+  const interruptions = before + 1;
   if (interruptions >= MAXIMUM_INTERRUPTIONS) return { type: "interrupted", interruptions };
-  return { type: "recordStart", attempt: attempt + 1, interrupted: true };
+  const attempt = Math.max(attempts, failed + 1, startedAttempt) + 1;
+  return { type: "recordStart", attempt, interrupted: true };
 }

@@ -13,6 +13,7 @@ import { orderedNumber } from "../../model/state/key-parts.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import type { StepWork } from "../execution/operation.ts";
@@ -36,6 +37,7 @@ export interface StepCalls {
 
 /** The node that an attempt runs on. */
 export interface StepNode {
+  readonly scheduler: Scheduler;
   readonly group: number;
   readonly nodeId: string;
   readonly logger: Logger;
@@ -46,10 +48,8 @@ export interface StepNode {
 
 /** The identity and dependencies of an attempt. */
 export interface StepRunOptions {
-  readonly run: ActiveRun;
-  readonly key: string;
-  readonly stepName: string;
-  readonly slot: { readonly metadata: RunMetadata | undefined };
+  readonly operation: { readonly key: string; readonly name: string };
+  readonly slot: { readonly run: ActiveRun; readonly metadata: RunMetadata | undefined };
   readonly work: Pick<StepWork, "keyRunId" | "keyOf">;
   readonly attempt: number;
   readonly term: number;
@@ -98,19 +98,19 @@ export class StepRun implements StepContext {
   }
 
   get name(): string {
-    return this.#options.stepName;
+    return this.#options.operation.name;
   }
 
   get workflowId(): string {
-    return this.#options.run.workflowId;
+    return this.#options.slot.run.workflowId;
   }
 
   get runNumber(): number {
-    return this.#options.run.runNumber;
+    return this.#options.slot.run.runNumber;
   }
 
   get workflowName(): string {
-    return this.#options.run.workflowName;
+    return this.#options.slot.run.workflowName;
   }
 
   get metadata(): Metadata {
@@ -118,16 +118,16 @@ export class StepRun implements StepContext {
   }
 
   get idempotencyKey(): string {
-    const { run, key, work } = this.#options;
+    const { slot, operation, work } = this.#options;
     this.#parts.idempotencyKey ??= idempotencyKeyOf(
-      work.keyOf?.runId ?? work.keyRunId ?? run.runId,
-      work.keyOf?.key ?? key,
+      work.keyOf?.runId ?? work.keyRunId ?? slot.run.runId,
+      work.keyOf?.key ?? operation.key,
     );
     return this.#parts.idempotencyKey;
   }
 
   get activeRun(): ActiveRun {
-    return this.#options.run;
+    return this.#options.slot.run;
   }
 
   get fencingToken(): FencingToken {
@@ -154,11 +154,11 @@ export class StepRun implements StepContext {
   }
 
   get logger(): Logger {
-    const { run, key, node } = this.#options;
+    const { operation, node } = this.#options;
     this.#parts.logger ??= node.userLogger.child({
-      workflowId: run.workflowId,
-      runNumber: run.runNumber,
-      key,
+      workflowId: this.workflowId,
+      runNumber: this.runNumber,
+      key: operation.key,
       attempt: this.attempt,
     });
     return this.#parts.logger;
@@ -210,12 +210,12 @@ export class StepRun implements StepContext {
   }
 
   #newStreams(): StepStreams {
-    const { run, key, attempt, term, node } = this.#options;
-    const { workflowId, runId } = run;
+    const { slot, operation, attempt, term, node } = this.#options;
+    const { workflowId, runId } = slot.run;
     const streams = new StepStreams({
       workflowId,
       runId,
-      key,
+      key: operation.key,
       attempt,
       term,
       sink: node.calls.streams(),

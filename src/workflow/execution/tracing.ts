@@ -80,9 +80,8 @@ export interface StartOrigin {
 
 /** One attempt of a step. */
 export interface TracedAttempt {
-  readonly run: TracedRun;
-  readonly stepName: string;
-  readonly key: string;
+  readonly slot: { readonly run: TracedRun };
+  readonly operation: { readonly key: string; readonly name: string };
   readonly attempt: number;
   readonly node: { readonly nodeId: string };
 }
@@ -138,14 +137,15 @@ export class Tracing {
 
   /** Starts the span of an attempt below its run's start. Returns null if the attempt has no span. */
   attempt(about: TracedAttempt, trace: string | undefined): AttemptSpan | null {
-    const { run, stepName, key, attempt, node } = about;
+    const { slot, operation, attempt, node } = about;
+    const { run } = slot;
     if (run.workflowName === SCHEDULE_WORKFLOW) return null;
     const started = this.#guarded(() => {
       const parent = this.#load(trace);
       const attributes = attributesOf(run, node.nodeId);
-      attributes["raftwork.operation.key"] = key;
+      attributes["raftwork.operation.key"] = operation.key;
       attributes["raftwork.attempt"] = attempt;
-      const span = this.#tracer.startSpan(`step ${stepName}`, { attributes }, parent);
+      const span = this.#tracer.startSpan(`step ${operation.name}`, { attributes }, parent);
       return { span, context: this.#api.trace.setSpan(parent, span) };
     });
     if (started === undefined) return null;

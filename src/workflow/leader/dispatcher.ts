@@ -53,7 +53,7 @@ import type { StepDependencies } from "./step-link.ts";
 import { hasStarted } from "./step-start.ts";
 import { StepTask } from "./step-task.ts";
 import { CalledKeys } from "./step-turn.ts";
-import { interruption, refOf, type Task, type TaskOptions, type TaskOwner } from "./task.ts";
+import { interruption, refOf, type Task, type TaskOwner } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
 
@@ -394,7 +394,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       if (known !== undefined) return known.adopt(operation);
       // A timer that is in the state is already set.
       if (work.type === "timer" && timedOperation(slot.run, key) !== undefined) return;
-      const task = createTask({ slot, operation, term: this.term, owner: this });
+      const task = createTask(slot, operation, this.term, this);
       slot.tasks.set(key, task);
       task.start();
     }
@@ -579,11 +579,12 @@ export interface DispatcherOptions extends StepCalls {
 }
 
 /** Creates the task for a pending operation. */
-function createTask(options: TaskOptions): Task {
-  const { work } = options.operation;
+function createTask(slot: RunSlot, operation: Operation, term: number, owner: TaskOwner): Task {
+  const { work } = operation;
+  // No options object, because this runs for every step.
+  if (work.type === "step") return new StepTask(slot, operation, term, owner);
+  const options = { slot, operation, term, owner };
   switch (work.type) {
-    case "step":
-      return new StepTask(options, work);
     case "send":
       return new SendTask(options, work);
     case "attributes":

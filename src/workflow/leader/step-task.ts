@@ -23,11 +23,9 @@ import {
   totalLeftMs,
 } from "../attempt/step-attempt.ts";
 import {
-  attemptAfterLoss,
-  firstAttempt,
-  type NextAttempt,
+  type AttemptStart,
+  nextAttempt,
   type Retry,
-  type StepBefore,
   StepRetries,
 } from "../attempt/step-retries.ts";
 import type { StepRun } from "../attempt/step-run.ts";
@@ -56,7 +54,6 @@ import {
   reportFailure,
   stepOutcome,
   type Task,
-  type TaskOptions,
   type TaskOwner,
 } from "./task.ts";
 import type { StepPlacement } from "./waiting-steps.ts";
@@ -107,17 +104,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #attempt: StepAttempt | RemoteAttempt | null = null;
   /** The step's placement; null if it can only run here. */
   readonly placement: StepPlacement | null;
-  /** Latest attempt that this task has started or recorded; null before the first. */
-  #newest: number | null = null;
-  /** Whether an earlier task may have started an attempt. Cached, because this task's own commands change the answer. */
-  #mayHaveStarted: boolean | null = null;
-  /** The attempt whose start is recorded but whose function has not been called yet; otherwise null. */
-  #recordedAttempt: number | null = null;
-  /** True if the step has been marked as not started in the log. */
-  #isMarkedNotStarted = false;
+  #start: AttemptStart;
+  attempts = 0;
   /** Number of commands in flight that show that the step has not started. */
   #notesInFlight = 0;
-  #hasRows = false;
+  #hasRows: boolean;
   /** Duration of the latest attempt; 0 if unknown. */
   #tookMs = 0;
   /** True if the run had events between the call and the start of the latest attempt. */
@@ -130,9 +121,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #retries: StepRetries | null = null;
   /** Created when the step is stopped. */
   #stop: StepStop | null = null;
-  #lost: LostAttempt = "none";
+  #lost: LostAttempt;
 
-  constructor({ slot, operation, term, owner }: TaskOptions, work: StepWork) {
+  constructor(slot: RunSlot, operation: Operation, term: number, owner: TaskOwner) {
+    const { work } = operation;
+    if (work.type !== "step") throw new InvariantError(`${operation.key} is not a step`);
     this.slot = slot;
     this.term = term;
     this.#owner = owner;
@@ -140,14 +133,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#work = work;
     const evicted = slot.evictedSteps === null ? null : takeEvictedStep(slot, operation.key);
     this.placement = evicted?.placement ?? owner.workers.placementOf(this, work);
-    if (evicted === null) return;
-    evicted.placement.task = this;
-    this.#isMarkedNotStarted = evicted.note === "proposed";
-    this.#hasRows = this.#isMarkedNotStarted;
-  }
-
-  get attempts(): number {
-    return this.#newest ?? 0;
+    if (evicted !== null) evicted.placement.task = this;
+    this.#hasRows = evicted?.note === "proposed";
+    if (this.#hasRows) this.#start = "markedNotStarted";
+    else this.#start = hasStarted(this, slot.run.pending(operation.key)) === "no" ? "none" : "lost";
+    this.#lost = this.#start === "lost" ? "latest" : "none";
   }
 
   get currentAttempt(): StepAttempt | RemoteAttempt | null {
@@ -163,7 +153,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   get isStartRecorded(): boolean {
-    return this.#recordedAttempt !== null;
+    return this.#start === "recorded";
   }
 
   get hasEnded(): boolean {
@@ -173,13 +163,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   get isIdle(): boolean {
     const known = this.slot.run.pending(this.operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
-    const isNoted = !this.#isMarkedNotStarted || known !== undefined;
+    const isNoted = this.#start !== "markedNotStarted" || known !== undefined;
     return this.#state === "paused" && isNoted;
   }
 
   get isOnlyQueued(): boolean {
     if (this.#state !== "ready" || this.placement?.isWaiting !== true) return false;
-    if (this.#recordedAttempt !== null || this.inFlightAt !== null) return false;
+    if (this.#start === "recorded" || this.inFlightAt !== null) return false;
     // Its total timeout has just expired.
     if (this.#work.settings.totalTimeoutMs !== null && this.placement.timer === null) return false;
     return (this.slot.run.pending(this.operation.key)?.attempt ?? 0) >= this.attempts;
@@ -190,7 +180,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     if (this.#state !== "ready") return;
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
-    if (this.#newest === null) this.#recover(known);
+    if (this.#start === "lost" && this.attempts === 0) this.#reattach(known);
     if (this.operation.stoppedBy !== null) this.stop();
     if (this.#state === "ready" && this.#mayStart(known)) this.#startAttempt(known);
   }
@@ -224,9 +214,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   markNotStarted(): void {
-    if (this.#state === "ready" && this.#recordedAttempt === 1) this.#becomeWithdrawingStart();
+    const isFirstRecorded = this.#start === "recorded" && this.attempts === 1;
+    if (this.#state === "ready" && isFirstRecorded) this.#becomeWithdrawingStart();
     if (!this.#isBeforeAttempt || !this.#needsNote()) return;
-    this.#isMarkedNotStarted = true;
+    this.#start = "markedNotStarted";
     this.#hasRows = true;
     this.#proposeNote(notStartedNote(this.slot, this.operation.key), () => {
       if (this.#isBeforeAttempt) this.#owner.attemptSettled(this);
@@ -236,7 +227,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   evict(): StepRemains | null {
     if (this.placement === null || !this.isOnlyQueued) return null;
     this.#becomeAbandoned();
-    const isNoted = this.#isMarkedNotStarted && this.#newest === null;
+    const isNoted = this.#start === "markedNotStarted";
     const note = isNoted ? "proposed" : this.#needsNote() ? "missing" : "needless";
     return { key: this.operation.key, placement: this.placement, note };
   }
@@ -337,9 +328,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else if (this.#stop?.allows(number + 1, this.#lost) === false) {
       this.#becomeProposed(this.#stop.outcome(this.#lost));
     } else {
-      const isReleased = end.type !== "lost" && end.why !== "unknown";
-      const before = this.#earlierAttempts(this.slot.run.pending(this.operation.key));
-      this.#continueWith(attemptAfterLoss(before, { attempt: number, isReleased }));
+      this.#start = end.type === "lost" || end.why === "unknown" ? "lost" : "givenUp";
+      this.#startAttempt(this.slot.run.pending(this.operation.key));
     }
   }
 
@@ -349,16 +339,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#state === "ready" || this.#state === "paused";
   }
 
-  /** Takes over from an earlier task: notes a lost attempt, or awaits one that is still running. */
-  #recover(known: PendingOperation | undefined): void {
-    if (this.#mayHaveStarted === null) {
-      this.#mayHaveStarted = hasStarted(this, known) !== "no";
-      if (this.#mayHaveStarted) this.#lost = "latest";
-    }
+  /** Awaits the attempt of an earlier task, if it is still running. */
+  #reattach(known: PendingOperation | undefined): void {
     const longRunning = known === undefined ? null : reattach(known, this.#owner, this.placement);
     if (longRunning === null) return;
     this.#hasRows = true;
-    this.#recordedAttempt = longRunning;
+    this.#start = "recorded";
     this.#lost = "none";
     this.#becomeRunning(longRunning, true);
   }
@@ -367,7 +353,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #mayStart(known: PendingOperation | undefined): boolean {
     const owner = this.#owner;
     const work = this.#work;
-    const wait = owner.gate.stepWait(this.slot, this.#recordedAttempt !== null, known);
+    const wait = owner.gate.stepWait(this.slot, this.#start === "recorded", known);
     const leftMs =
       work.settings.totalTimeoutMs === null ? null : totalLeftMs(work, this.#elapsedMs());
     if (wait === "paused") this.#becomePaused();
@@ -379,14 +365,23 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   #startAttempt(known: PendingOperation | undefined): void {
-    const isNew = known === undefined && !this.#mayHaveStarted && !this.#isMarkedNotStarted;
-    if (this.#recordedAttempt !== null) this.#becomeRunning(this.#recordedAttempt);
-    else if (this.#newest !== null) this.#becomeRecordingStart(this.#newest + 1, false);
-    // A marker in newer code must find that the saga is being undone.
-    else if (isNew && this.operation.scope.saga?.isLeft) this.#becomeRecordingStart(1, false);
-    // Most steps have no earlier attempt to recover, and their start needs no record.
-    else if (isNew && !this.#work.settings.isAtMostOnce) this.#becomeRunning(1);
-    else this.#continueWith(firstAttempt(this.#earlierAttempts(known)));
+    const { operation } = this;
+    const start = this.#start;
+    if (start === "recorded") return this.#becomeRunning(this.attempts);
+    const next = nextAttempt(start, this.attempts, known, this.#work.settings.isAtMostOnce);
+    // A marker in newer code must find that the saga is being undone. And a note must be gone before the step starts, or a cancellation
+    // after a crash would find nothing to wait for.
+    const needsRecord = start === "none" ? operation.scope.saga?.isLeft : operation.outlivesCancel;
+    if (next.type === "interrupted")
+      this.#becomeProposed(interruption(operation, next.interruptions));
+    else if (next.type === "recordStart")
+      this.#becomeRecordingStart(next.attempt, next.interrupted);
+    else if (needsRecord === true) this.#becomeRecordingStart(1, false);
+    else {
+      // It does not wait for the commit, so that a held step starts before later ones.
+      if (start === "markedNotStarted") this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
+      this.#becomeRunning(1);
+    }
   }
 
   /** Proposes a command that a drain waits for. */
@@ -403,8 +398,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   /** True if the next leader would count an attempt that never ran. */
   #needsNote(): boolean {
-    if (this.#newest !== null || this.#mayHaveStarted !== false) return false;
-    if (this.#work.settings.isAtMostOnce || this.#isMarkedNotStarted) return false;
+    if (this.#start !== "none" || this.#work.settings.isAtMostOnce) return false;
     return this.slot.run.pending(this.operation.key) === undefined;
   }
 
@@ -412,7 +406,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #nextAttempt(): number {
     const known = this.slot.run.pending(this.operation.key);
     const made = Math.max(this.attempts, known?.attempt ?? 0, this.#lost === "none" ? 0 : 1);
-    return this.#recordedAttempt ?? made + 1;
+    return this.#start === "recorded" ? this.attempts : made + 1;
   }
 
   /** Ends a cancelled step that has been waited for long enough. */
@@ -430,8 +424,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { workers } = this.#owner;
     if (this.placement !== null) workers.refused(this.placement, why);
     this.#become("ready");
-    this.#newest = isStartRecorded ? number : null;
-    this.#recordedAttempt = isStartRecorded ? number : null;
+    this.#start = isStartRecorded ? "recorded" : "none";
+    this.attempts = isStartRecorded ? number : 0;
     this.#startAgain();
   }
 
@@ -462,31 +456,6 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       });
     });
     return this.#beats;
-  }
-
-  /** Returns what is known about earlier attempts. */
-  #earlierAttempts(known: PendingOperation | undefined): StepBefore {
-    return {
-      known,
-      isAtMostOnce: this.#work.settings.isAtMostOnce,
-      mayHaveStarted: this.#mayHaveStarted === true,
-      isNotedNotStarted: this.#isMarkedNotStarted,
-    };
-  }
-
-  #continueWith(next: NextAttempt): void {
-    if (next.type === "interrupted")
-      this.#becomeProposed(interruption(this.operation, next.interruptions));
-    else if (next.type === "recordStart")
-      this.#becomeRecordingStart(next.attempt, next.interrupted);
-    // The note must be gone before the step starts, or a cancellation after a crash would find nothing to wait for.
-    else if (this.#isMarkedNotStarted && this.operation.outlivesCancel)
-      this.#becomeRecordingStart(1, false);
-    else {
-      // It does not wait for the commit, so that a held step starts before later ones.
-      if (this.#isMarkedNotStarted) this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
-      this.#becomeRunning(1);
-    }
   }
 
   #failed(attempt: number, error: unknown): void {
@@ -551,8 +520,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       if (this.#state === "abandoned" || result === "paused") this.#owner.attemptSettled(this);
       if (this.hasEnded) return;
       if (result === "paused") return this.#becomePaused();
-      this.#newest = attempt;
-      this.#recordedAttempt = attempt;
+      this.#start = "recorded";
+      this.attempts = attempt;
       this.#owner.inTurn(this, () => {
         if (this.#state !== "recordingStart") return;
         this.#become("ready");
@@ -565,9 +534,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** Removes the record of a first attempt that has not started. The next leader would count it as interrupted. */
   #becomeWithdrawingStart(): void {
     this.#become("recordingStart");
-    this.#newest = null;
-    this.#recordedAttempt = null;
-    this.#isMarkedNotStarted = false;
+    this.#start = "none";
+    this.attempts = 0;
     this.#proposeNote(startWithdrawal(this), (outcome) => {
       if (outcome.type !== "committed" || this.hasEnded) return this.proposalSettled(outcome);
       this.#become("ready");
@@ -576,10 +544,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   #becomeRunning(number: number, isWorkerRecorded = false): void {
-    const isStartRecorded = this.#recordedAttempt !== null;
+    const isStartRecorded = this.#start === "recorded";
     this.#become("running");
-    this.#newest = number;
-    this.#recordedAttempt = null;
+    this.#start = "started";
+    this.attempts = number;
     this.#tookMs = 0;
     this.#hasStartedLate = this.slot.run.lastSeq > this.operation.calledAfterSeq;
     const owner = this.#owner;
@@ -593,14 +561,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       return;
     }
     const attempt = new StepAttempt({
-      run: this.slot.run,
-      key: this.operation.key,
-      stepName: this.operation.name,
+      operation: this.operation,
       work,
       attempt: number,
       term: this.term,
       node: owner,
-      scheduler: owner.scheduler,
       totalLeftMs:
         work.settings.totalTimeoutMs === null ? null : totalLeftMs(work, this.#elapsedMs()),
       slot: this.slot,

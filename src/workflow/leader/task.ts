@@ -13,13 +13,8 @@ import {
 import type { Command, Outcome } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { OperationRecord } from "../../model/run-record.ts";
-import {
-  decodePayload,
-  encodeChecked,
-  type PayloadOptions,
-} from "../../model/values/payload-codec.ts";
+import { decodePayload, encodeChecked } from "../../model/values/payload-codec.ts";
 import type { Random } from "../../util/random.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
 import type { AttemptProgress } from "../attempt/step-attempt.ts";
 import { totalTimeout } from "../attempt/step-attempt.ts";
 import type { StepNode } from "../attempt/step-run.ts";
@@ -98,7 +93,6 @@ export interface Task {
 
 /** The part of the dispatcher that tasks use. */
 export interface TaskOwner extends StepNode {
-  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
@@ -145,7 +139,9 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
 /** Returns the outcome for a step's return value. A value that cannot be stored is a failure and is never retried. */
 export function stepOutcome(operation: Operation, value: unknown, limitBytes: number): Outcome {
   try {
-    const checked = encodeChecked(value, new ResultOptions(operation.name, limitBytes));
+    RESULT.stepName = operation.name;
+    RESULT.limitBytes = limitBytes;
+    const checked = encodeChecked(value, RESULT);
     if (checked.lacksType !== true) operation.prepare(checked);
     return { type: "value", payload: checked.payload };
   } catch (error) {
@@ -153,20 +149,14 @@ export function stepOutcome(operation: Operation, value: unknown, limitBytes: nu
   }
 }
 
-/** Builds the name of a step's result only when an error message needs it. */
-class ResultOptions implements PayloadOptions {
-  readonly limitBytes: number;
-  readonly #stepName: string;
-
-  constructor(stepName: string, limitBytes: number) {
-    this.#stepName = stepName;
-    this.limitBytes = limitBytes;
-  }
-
+/** The options of the result that is being encoded. All steps share the object, and only an error message needs the name. */
+const RESULT = {
+  stepName: "",
+  limitBytes: 0,
   get field(): string {
-    return `the result of step ${JSON.stringify(this.#stepName)}`;
-  }
-}
+    return `the result of step ${JSON.stringify(this.stepName)}`;
+  },
+};
 
 /** Returns the outcome of a step that failed and is not retried. */
 export function failedOutcome(

@@ -9,7 +9,7 @@ import type { ReportedEnd, StepAssignment } from "../../model/commands/step-mess
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Random } from "../../util/random.ts";
-import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import type { TimerHandle } from "../../util/scheduler.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
 import {
   type AttemptEnd,
@@ -27,7 +27,6 @@ import { failedOutcome, stepOutcome } from "../leader/task.ts";
 
 /** Dependencies shared by all attempts. */
 export interface AttemptDependencies extends StepNode {
-  readonly scheduler: Scheduler;
   readonly random: Random;
   readonly payloadBytesMax: number;
 }
@@ -142,17 +141,13 @@ export class AssignedAttempt implements AttemptOwner {
   /** Calls the step's function. */
   start(slot: RunSlot, operation: Operation, work: StepWork): void {
     const { dependencies } = this.#options;
-    const { scheduler } = dependencies;
-    const { key, attempt } = this.assignment;
-    this.#startedAt = scheduler.now();
+    const { attempt } = this.assignment;
+    this.#startedAt = dependencies.scheduler.now();
     this.#clearStartTimer();
     this.#operation = operation;
     const current = new StepAttempt({
-      scheduler,
       node: dependencies,
-      run: slot.run,
-      key,
-      stepName: operation.name,
+      operation,
       work,
       attempt,
       term: this.leader.term,
