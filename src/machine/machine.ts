@@ -298,9 +298,11 @@ export class Machine {
     const decoded = decodeBatch(batch.bytes);
     const machineTime = Math.max(this.#machineTime, decoded.machineTime);
     const at = { group: this.#group, index: batch.index };
+    const row = { machineTime, command: batch.bytes, historyBytes: 0 };
     const entries = decoded.commands.map((encoded): Entry => {
+      row.command = encoded;
       // The history row is the only copy made. The command is decoded from it, so it keeps no other buffer alive.
-      const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
+      const record = encodeHistoryRecord(row);
       const command = decodeCommandOf(record, encoded.length, at);
       return { command, record, commandBytes: encoded.length };
     });

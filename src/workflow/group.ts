@@ -349,7 +349,7 @@ export class WorkflowGroup {
       const encoded = encodeCommand(
         omitsOptions ? { ...command, labels: undefined, votersMax: undefined } : command,
       );
-      this.#proposals.propose({ command: encoded, term, source: "engine", owner });
+      this.#proposals.propose(encoded, term, "engine", owner);
     });
   }
 

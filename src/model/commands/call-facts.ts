@@ -32,10 +32,10 @@ export const AFTER_FAILURE: readonly (AfterFailure | undefined)[] = [undefined, 
 /** Encodes the facts. Fields with their usual values take no bytes. */
 export function callFactsToWire(facts: CallFacts): raftwork.CallFacts.$Properties {
   const { after, follows, seenThrough, undoes, isGate, afterFailure } = facts;
+  const wire = { after, followsBack: after - follows, seenBack: after - seenThrough };
+  if (undoes === undefined && isGate === undefined && afterFailure === undefined) return wire;
   return {
-    after,
-    followsBack: after - follows,
-    seenBack: after - seenThrough,
+    ...wire,
     undoes: undoes ?? null,
     isGate: isGate ?? null,
     afterFailure: afterFailure === undefined ? null : AFTER_FAILURE.indexOf(afterFailure),

@@ -335,7 +335,7 @@ export class CachedRuns {
     const { workflowId } = run;
     if (dispatcher.term !== null && !isFailing && !isRecordedAsSuspended(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
-      proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NO_OWNER });
+      proposals.propose(command, dispatcher.term, "engine", NO_OWNER);
     }
     this.#options.evicted(slot);
   }

@@ -121,7 +121,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
-      dependencies.proposals.propose({ command, term, source: "outside", owner: this });
+      dependencies.proposals.propose(command, term, "outside", this);
     } else if (leaderReplicaId !== 0 && dependencies.link !== null) {
       if (this.#mayBeTooNew()) this.#checkLevel();
       else this.#forward(dependencies.link, leaderReplicaId);
@@ -452,14 +452,9 @@ function proposeIn(
   dependencies: CallDependencies,
 ): Promise<Forwarded> {
   return new Promise((resolve) => {
-    dependencies.proposals.propose({
-      command: encoded,
-      term,
-      source: "outside",
-      owner: {
-        proposalSettled: (outcome) => {
-          resolve(forwardedOf(outcome, dependencies));
-        },
+    dependencies.proposals.propose(encoded, term, "outside", {
+      proposalSettled: (outcome) => {
+        resolve(forwardedOf(outcome, dependencies));
       },
     });
   });

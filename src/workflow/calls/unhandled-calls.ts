@@ -149,7 +149,7 @@ export class UnhandledCalls {
       const { term } = applyLoop;
       if (term === null) return;
       await new Promise((proposalSettled) => {
-        proposals.propose({ command, term, source: "engine", owner: { proposalSettled } });
+        proposals.propose(command, term, "engine", { proposalSettled });
       });
     } catch (error) {
       logger.warn(

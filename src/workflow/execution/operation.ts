@@ -267,14 +267,10 @@ export class Operation {
     const { work, turnSeq: after, follows } = this;
     const step = work.type === "step" ? work : undefined;
     const afterFailure = step?.afterFailure ?? this.scope.afterFailure;
-    return {
-      after,
-      follows,
-      seenThrough,
-      undoes: step?.undoes,
-      isGate: step?.isGate,
-      afterFailure,
-    };
+    const facts = { after, follows, seenThrough };
+    // Most calls have nothing else.
+    if ((step?.undoes ?? step?.isGate ?? afterFailure) === undefined) return facts;
+    return { ...facts, undoes: step?.undoes, isGate: step?.isGate, afterFailure };
   }
 
   /** Starting point for counting attempts and time. */

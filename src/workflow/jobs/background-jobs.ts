@@ -156,14 +156,9 @@ class OutboxPump {
     }
     if (rows.length === 0 || term() !== now || this.#tasks.closed) return false;
     return new Promise((resolve) => {
-      proposals.propose({
-        command: encodeCommand({ type: "Deliver", rows }),
-        term: now,
-        source: "engine",
-        owner: {
-          proposalSettled: ({ type }) => {
-            resolve(type === "committed");
-          },
+      proposals.propose(encodeCommand({ type: "Deliver", rows }), now, "engine", {
+        proposalSettled: ({ type }) => {
+          resolve(type === "committed");
         },
       });
     });
@@ -226,7 +221,7 @@ class ScheduleUpgrades {
       historyEventsMax: 0,
       historyBytesMax: 0,
     });
-    proposals.propose({ command, term, source: "engine", owner: NO_OWNER });
+    proposals.propose(command, term, "engine", NO_OWNER);
   }
 
   /** The newest rules of schedules that all members know; null for the first. */

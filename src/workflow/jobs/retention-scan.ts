@@ -162,15 +162,10 @@ export class RetentionScan {
       this.#cancelWait = () => {
         resolve(false);
       };
-      proposals.propose({
-        command: encodeCommand(retire),
-        term: now,
-        source: "engine",
-        owner: {
-          proposalSettled: ({ type }) => {
-            if (type === "committed") this.#reportEarly(plan.early, machineTime);
-            resolve(type === "committed");
-          },
+      proposals.propose(encodeCommand(retire), now, "engine", {
+        proposalSettled: ({ type }) => {
+          if (type === "committed") this.#reportEarly(plan.early, machineTime);
+          resolve(type === "committed");
         },
       });
     });

@@ -305,7 +305,7 @@ export class StartQueues {
       if (type === "committed") this.admitChanged();
     };
     const owner = { proposalSettled };
-    this.#options.proposals.propose({ command, term, source: "engine", owner });
+    this.#options.proposals.propose(command, term, "engine", owner);
   }
 
   #watchAllKeys(): void {
@@ -337,7 +337,7 @@ export class StartQueues {
       if (type === "committed") this.#expireKeys(name, false);
       this.#arm();
     };
-    proposals.propose({ command, term, source: "engine", owner: { proposalSettled } });
+    proposals.propose(command, term, "engine", { proposalSettled });
   }
 
   /** Sets the timer for the earliest deadline. */

@@ -53,7 +53,7 @@ export class OwnProposals {
       this.#endFull(slot, full);
       return false;
     }
-    this.#proposals.propose({ command: encoded, term, source: "engine", owner });
+    this.#proposals.propose(encoded, term, "engine", owner);
     return true;
   }
 
@@ -113,11 +113,10 @@ class HistoryCapacity {
     // A timer may fire while its run is out of memory and its backlog unknown. So the next is checked.
     if (!GROWS.has(type) && type !== "TimerSet") return null;
     const addedBytes = type === "TimerSet" ? null : bytes;
-    const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
-    const size = { historyLength, historyBytes };
-    const standing = historyLimitStatus(size, this.#limits, addedBytes);
+    const standing = historyLimitStatus(slot.run, this.#limits, addedBytes);
     if (standing === "fine") return null;
-    const found = { workflowId, ...this.#limits, ...size };
+    const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
+    const found = { workflowId, ...this.#limits, historyLength, historyBytes };
     if (standing === "full" && !this.#fitsBesideBacklog(slot, addedBytes)) return found;
     if (!this.#large.has(slot)) {
       this.#large.add(slot);

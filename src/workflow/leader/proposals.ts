@@ -43,7 +43,7 @@ export interface ProposalOwner {
 export const NO_OWNER: ProposalOwner = Object.freeze({ proposalSettled: () => {} });
 
 /** One command to propose. */
-export interface ProposalRequest {
+interface ProposalRequest {
   readonly command: Uint8Array;
   readonly term: number;
   readonly source: ProposalSource;
@@ -111,7 +111,8 @@ export class Proposals {
     if (!isHigher || this.#tooNew.length === 0) return;
     const waiting = this.#tooNew;
     this.#tooNew = [];
-    for (const request of waiting) this.propose(request);
+    for (const { command, term, source, owner } of waiting)
+      this.propose(command, term, source, owner);
   }
 
   /** The level that all members support. Callers omit optional fields of a higher level. */
@@ -125,7 +126,7 @@ export class Proposals {
   }
 
   /** Passes a command to the log. */
-  propose({ command, term, source, owner }: ProposalRequest): void {
+  propose(command: Uint8Array, term: number, source: ProposalSource, owner: ProposalOwner): void {
     if (this.#isClosed) return settleLater(owner, { type: "dropped", reason: "closed" });
     // One object serves as the log's proposal and as the entry that is kept here.
     const request = { command, term, source, owner, ticket: NO_TICKET };
@@ -209,7 +210,8 @@ export class Proposals {
     this.#waiting = [];
     let at = 0;
     for (; at < waiting.length && this.#log.hasCapacity("engine"); at += 1) {
-      this.propose(waiting[at] as ProposalRequest);
+      const { command, term, source, owner } = waiting[at] as ProposalRequest;
+      this.propose(command, term, source, owner);
     }
     // Proposals that were dropped again meanwhile go after those that have waited longer.
     if (at < waiting.length) this.#waiting = [...waiting.slice(at), ...this.#waiting];

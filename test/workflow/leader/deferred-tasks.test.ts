@@ -90,7 +90,7 @@ class Line {
   congest(): void {
     this.log.room = false;
     const owner = { proposalSettled: () => {} };
-    this.#proposals.propose({ command: new Uint8Array(1), term: 1, source: "engine", owner });
+    this.#proposals.propose(new Uint8Array(1), 1, "engine", owner);
     this.log.drop("overloaded");
   }
 

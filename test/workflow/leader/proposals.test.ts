@@ -10,11 +10,8 @@ function setUp(): { log: FakeLog; proposals: Proposals; propose: () => ProposalO
   const proposals = new Proposals({ log, scheduler });
   const propose = (): ProposalOutcome[] => {
     const outcomes: ProposalOutcome[] = [];
-    proposals.propose({
-      command: new Uint8Array(1),
-      term: 1,
-      source: "engine",
-      owner: { proposalSettled: (outcome) => outcomes.push(outcome) },
+    proposals.propose(new Uint8Array(1), 1, "engine", {
+      proposalSettled: (outcome) => outcomes.push(outcome),
     });
     return outcomes;
   };
