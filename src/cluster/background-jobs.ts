@@ -140,6 +140,8 @@ const DISCONNECTED_CHECKS = 3;
 class FailureDetector {
   /** The other replicas that report an unresponsive host. */
   stalled: readonly number[] = [];
+  /** The replicas whose main thread is blocked. */
+  #blocked: readonly number[] = [];
   readonly #options: FailureDetectorOptions;
   readonly #checks: IntervalTimer;
   /** Number of consecutive failed checks, by replica id. */
@@ -167,21 +169,22 @@ class FailureDetector {
     const { replica, lost, isConnected } = this.#options;
     const status = replica.status();
     const silent = new Map<number, number>();
-    const stalled = status?.progress.filter(
-      (one) => one.hostSilent === true && one.id !== status.id,
-    );
-    const before = this.stalled;
-    this.stalled = stalled?.map(({ id }) => id) ?? [];
+    const stalled =
+      status?.progress.filter((one) => one.hostSilent === true && one.id !== status.id) ?? [];
+    const before = this.#blocked;
+    this.stalled = stalled.map(({ id }) => id);
+    this.#blocked = stalled.filter(({ isDiskOnly }) => !isDiskOnly).map(({ id }) => id);
     if (status?.role === "leader") {
-      for (const { id, recentlyActive, wasActive, hostSilent } of status.progress) {
+      for (const { id, recentlyActive, wasActive } of status.progress) {
         // If the interval is a multiple of the check-quorum round, every check may fall just after the start of a round.
         const responds = recentlyActive || (wasActive && isConnected(id));
-        if (id === status.id || (responds && hostSilent !== true)) continue;
+        const isBlocked = this.#blocked.includes(id);
+        if (id === status.id || (responds && !isBlocked)) continue;
         const failedChecks = (this.#silent.get(id) ?? 0) + 1;
         silent.set(id, failedChecks);
         // `hostSilent` is set only after a timeout of its own, so one check is enough.
         const isSilent =
-          failedChecks === UNRESPONSIVE_CHECKS || (hostSilent === true && !before.includes(id));
+          failedChecks === UNRESPONSIVE_CHECKS || (isBlocked && !before.includes(id));
         if (isSilent || (failedChecks === DISCONNECTED_CHECKS && !isConnected(id))) lost(id);
       }
     }

@@ -2,7 +2,8 @@
  * HostWatch moves leadership away from a node whose host is unresponsive. The host is the thread that runs the user's functions; Raft
  * continues in its own thread while the host is stuck in one of them. The watch reports that to the Raft core, which reports it to the
  * peers. If this replica leads, the watch transfers leadership to a voter that has reported a responsive host. A host whose
- * disk has stalled can apply nothing, and counts as unresponsive too. The leader needs no write to transfer leadership.
+ * disk has stalled can apply nothing, and counts as unresponsive too, but keeps the steps that it has started: they may be what keeps
+ * its writes waiting in the thread pool. The leader needs no write to transfer leadership.
  *
  * Invariants: it never waits for the host or for a transfer; the next check sees the outcome of both. Leadership goes only to a node that
  * has reported a responsive host in this term, so two unresponsive hosts do not pass it back and forth.
@@ -28,7 +29,7 @@ export interface HostWatchOptions {
   readonly timeoutMs: number;
   /** @defaultValue never */
   readonly isDiskStalled?: (() => boolean) | undefined;
-  readonly replica: Pick<Replica, "status" | "steer">;
+  readonly replica: Pick<Replica, "status" | "steer" | "appendWaiting">;
   /** Whether leadership may go to a voter, by its replica id. @defaultValue true for all */
   readonly mayLead?: ((replicaId: number) => boolean) | undefined;
   readonly scheduler: Scheduler;
@@ -48,6 +49,8 @@ const CHECKS_BEFORE_WARNING = 2;
 /** Delay before a failed transfer is retried, in ms. */
 const BETWEEN_TRANSFERS_MS = 1000;
 
+type HostState = "responsive" | "diskStalled" | "blocked";
+
 /** Keeps leadership away from an unresponsive host. */
 export class HostWatch {
   readonly #options: HostWatchOptions;
@@ -56,7 +59,7 @@ export class HostWatch {
   #isStarted = false;
   #checkedAt = 0;
   /** The state last reported to the core, which initially assumes a responsive host. */
-  #reportedSilent = false;
+  #reported: HostState = "responsive";
   /** True if the last check was skipped because it ran late. */
   #hasSkipped = false;
   #transferredAt = -Infinity;
@@ -99,7 +102,7 @@ export class HostWatch {
     if (this.#hasSkipped) return;
     const isStalled = this.#options.isDiskStalled?.() === true;
     this.#stalledChecks = isStalled ? this.#stalledChecks + 1 : 0;
-    this.#report(isSilent || isStalled);
+    this.#report(isSilent ? "blocked" : isStalled ? "diskStalled" : "responsive");
     if (!isSilent && !isStalled) this.#checksWithoutSuccessor = 0;
     else if (silentMs > timeoutMs + CHECKS_BEFORE_TRANSFER * this.#everyMs)
       this.#maybeTransfer("the main thread is unresponsive", { silentForMs: Math.round(silentMs) });
@@ -107,14 +110,14 @@ export class HostWatch {
       this.#maybeTransfer("the disk has stalled", {});
   }
 
-  #report(isSilent: boolean): void {
-    if (isSilent === this.#reportedSilent) return;
+  #report(state: HostState): void {
+    if (state === this.#reported) return;
     const isReported = this.#options.replica.steer((node) => {
-      node.hostSilent(isSilent);
+      node.hostSilent(state !== "responsive", state === "diskStalled");
       return true;
     });
     // There is no core before the log is open.
-    if (isReported === true) this.#reportedSilent = isSilent;
+    if (isReported === true) this.#reported = state;
   }
 
   #maybeTransfer(problem: string, fields: Record<string, number>): void {
@@ -128,6 +131,8 @@ export class HostWatch {
     if (successor !== null) {
       this.#transferredAt = now;
       logger.warn({ ...fields, successor }, `${problem}; transferring leadership`);
+      // They tell the successor which steps go on here.
+      replica.appendWaiting();
       replica.steer((node) => {
         node.transferLeader(successor);
       });

@@ -23,7 +23,7 @@ export interface MachineWatchOptions extends Pick<LogClockOptions, "scheduler" |
 const CHECK_INTERVAL_MS = 250;
 
 const WARNINGS = {
-  disk: "the disk has stalled: this node is not ready, and lets another node lead if one can",
+  disk: "the disk has stalled: this node is not ready, and lets another node lead if one can. If steps keep Node's thread pool busy, raise UV_THREADPOOL_SIZE",
   clock: "this node's clock is ahead of the other voters or the database: the log uses their time",
   log: "the log's time is ahead of the clock, so timers for dates fire early. If the clock is right, restore a backup",
 } as const;
@@ -54,7 +54,7 @@ export class MachineWatch {
     const isStalled = this.#writes.some(({ ageMs }) => ageMs >= diskStallMs);
     this.#sinceStallMs = isStalled ? 0 : this.#sinceStallMs + CHECK_INTERVAL_MS;
     const isDiskStalled = this.#sinceStallMs <= diskStallMs;
-    const trustedMs = trustedWallMs(this.#options);
+    const trustedMs = trustedWallMs(this.#options, true);
     const clockAheadMs = ifFar(scheduler.wallMs() - trustedMs);
     const logAheadMs = ifFar(machineTimeNow() - trustedMs);
     this.figures = { isDiskStalled, clockAheadMs, logAheadMs };

@@ -1,4 +1,5 @@
 /** Operator actions on the cluster: remove a member, transfer leadership, or leave. */
+
 import type { ClusterAdmin, LeaveOptions, TransferOptions } from "../api/cluster.ts";
 import { optionsObject } from "../api/options.ts";
 import type { CallOptions } from "../api/run.ts";
@@ -12,6 +13,7 @@ import {
 import { assertWellFormed } from "../model/base/names.ts";
 import type { Replica } from "../replica/replica.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
+import type { WatchedGroup } from "./definition-watch.ts";
 import { ONLY_GROUP } from "./form.ts";
 import type { MemberGroup } from "./membership.ts";
 import type { TransferRequest } from "./messages.ts";
@@ -113,7 +115,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
 interface LeavingDependencies extends RemovalDependencies {
   readonly nodeId: string;
   readonly replicaId: number;
-  readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; endDrain(): void };
+  readonly group: MemberGroup & Pick<WatchedGroup, "drain" | "endDrain">;
   readonly replica: Pick<Replica, "status" | "steer" | "readIndex">;
   /** Asks the other nodes whether this node is out of the configuration. */
   readonly queryPeers: () => void;
@@ -145,7 +147,7 @@ async function leaveCluster(
   const { group, replica, scheduler, nodeId, abortSignal } = dependencies;
   const { members } = group.members();
   if (members.every((member) => member.nodeId === nodeId)) throw new LastMemberError({ nodeId });
-  await group.drain(drainMs);
+  await group.drain(drainMs, true);
   const deadline = scheduler.now() + timeoutMs;
   try {
     await transferToVoter({ replica, scheduler });

@@ -1,18 +1,17 @@
 /**
  * PeerReports keeps what the latest hello of each node has shown: its wall clock, and whether its data directory is empty.
  *
- * Invariants: a peer's clock is kept relative to this node's monotonic clock, so a jump of this node's wall clock shows at once. A node
- * that has not reported its clock, as older versions do not, counts as agreeing.
+ * A node that has not reported its clock, as older versions do not, counts as agreeing.
  */
 import { majorityOf } from "../raft/quorum.ts";
-import { CLOCK_AHEAD_MAX_MS } from "../replica/log-clock.ts";
+import { CLOCK_AHEAD_MAX_MS, ReportedClock } from "../replica/log-clock.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { Hello } from "./messages.ts";
 
 /** The reports of the other nodes. */
 export class PeerReports {
   readonly #scheduler: Scheduler;
-  readonly #reports = new Map<string, { offsetMs: number | undefined; isEmpty: boolean }>();
+  readonly #reports = new Map<string, { clock: ReportedClock; isEmpty: boolean }>();
 
   constructor(scheduler: Scheduler) {
     this.#scheduler = scheduler;
@@ -23,16 +22,18 @@ export class PeerReports {
     return Math.max(1, Math.floor(this.#scheduler.wallMs()));
   }
 
-  /** True while any clock is far from this node's. Hellos are then exchanged in every round, so that a correction is noticed. */
+  /** True while any clock is far from this node's, or its report is stale. Hellos are then exchanged in every round. */
   get doClocksDiffer(): boolean {
-    const isFar = (id: string): boolean => Math.abs(this.aheadOfMs(id)) > CLOCK_AHEAD_MAX_MS;
-    return [...this.#reports.keys()].some(isFar);
+    return [...this.#reports.values()].some(
+      ({ clock }) => clock.isStale || Math.abs(clock.aheadOfMs(false)) > CLOCK_AHEAD_MAX_MS,
+    );
   }
 
   /** Records a hello, or the answer to one. */
   received({ self, wallMs, incarnation }: Pick<Hello, "self" | "wallMs" | "incarnation">): void {
-    const offsetMs = wallMs === undefined ? undefined : wallMs - this.#scheduler.now();
-    this.#reports.set(self.nodeId, { offsetMs, isEmpty: incarnation === 0 });
+    const clock = new ReportedClock(this.#scheduler);
+    clock.reportedMs = wallMs ?? null;
+    this.#reports.set(self.nodeId, { clock, isEmpty: incarnation === 0 });
   }
 
   keepOnly(peers: ReadonlySet<string>): void {
@@ -44,14 +45,15 @@ export class PeerReports {
   }
 
   /** Returns how far this node's clock is ahead of another's, in ms. */
-  aheadOfMs(nodeId: string): number {
-    const offsetMs = this.#reports.get(nodeId)?.offsetMs;
-    return offsetMs === undefined ? 0 : this.#scheduler.wallMs() - this.#scheduler.now() - offsetMs;
+  aheadOfMs(nodeId: string, isFreshOnly: boolean): number {
+    return this.#reports.get(nodeId)?.clock.aheadOfMs(isFreshOnly) ?? 0;
   }
 
   /** Returns the earliest time that the clocks of most of these nodes have not passed. */
-  majorityMs(nodeIds: readonly string[]): number {
-    const leads = nodeIds.map((id) => this.aheadOfMs(id)).sort((one, other) => other - one);
+  majorityMs(nodeIds: readonly string[], isFreshOnly: boolean): number {
+    const leads = nodeIds
+      .map((id) => this.aheadOfMs(id, isFreshOnly))
+      .sort((one, other) => other - one);
     return this.#scheduler.wallMs() - (leads[majorityOf(leads.length) - 1] ?? 0);
   }
 }

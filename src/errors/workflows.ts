@@ -119,7 +119,11 @@ export class StepInterruptedError extends RaftworkError {
   readonly retryable = false;
   readonly stepName: string;
 
-  constructor({ stepName, interruptions }: { stepName: string; interruptions: number }) {
+  constructor({
+    stepName,
+    interruptions,
+    ...options
+  }: { stepName: string; interruptions: number; cause?: unknown }) {
     const often = interruptions === 1 ? "" : ` ${interruptions} times in a row`;
     const causes =
       interruptions === 1
@@ -127,6 +131,7 @@ export class StepInterruptedError extends RaftworkError {
         : ". It may end its process, or block the main thread for longer than the `lease` of a log in PostgreSQL";
     super(
       `Step ${JSON.stringify(stepName)} was interrupted${often}; it may or may not have taken effect${causes}`,
+      options,
     );
     this.stepName = stepName;
   }

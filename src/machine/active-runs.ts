@@ -405,7 +405,7 @@ function nameOf(workflowName: string, debounceKey: string): string {
 //
 // Invariant: a failed run counts until a later run of its workflow id starts or it is deleted.
 
-/** A step that is being retried is reported from this many failed attempts on. */
+/** A step that is being retried is reported from this many failed attempts on. Those that do not count are left out. */
 const TROUBLED_ATTEMPTS = 3;
 
 /** What an ended run can owe. */
@@ -492,7 +492,7 @@ interface ReadonlyRuns extends Iterable<ActiveRun> {
 }
 
 function isTroubled(operation: PendingOperation | undefined): boolean {
-  return operation !== undefined && operation.attempt >= TROUBLED_ATTEMPTS;
+  return (operation?.attempt ?? 0) - (operation?.progress?.uncounted ?? 0) >= TROUBLED_ATTEMPTS;
 }
 
 function hasTrouble(run: ActiveRun): boolean {
@@ -548,11 +548,14 @@ export interface LoadedOperation {
  */
 export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperation {
   const { deadline, attempt, ...rest } = decodeOperationRecord(value);
-  const { startedAttempt, interruptions, lastHeartbeat, replicaId = 0 } = rest;
+  const { startedAttempt, interruptions, lastHeartbeat, replicaId = 0, uncounted } = rest;
   const { child, place, debounceKey } = rest;
   const hasHeartbeat = lastHeartbeat !== null;
-  const hasProgress = startedAttempt > 0 || interruptions > 0 || hasHeartbeat;
-  const progress = hasProgress ? { startedAttempt, interruptions, hasHeartbeat, replicaId } : null;
+  const hasProgress =
+    startedAttempt > 0 || interruptions > 0 || hasHeartbeat || uncounted !== undefined;
+  const progress = hasProgress
+    ? { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted }
+    : null;
   const { key, ...run } = parseOperationStateKey(rowKey);
   return { run, operation: { key, deadline, attempt, progress, child, place, debounceKey } };
 }

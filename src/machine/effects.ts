@@ -27,6 +27,8 @@ export interface StepProgress {
   readonly hasHeartbeat: boolean;
   /** Replica that runs the attempt; 0 if unknown. */
   readonly replicaId: number;
+  /** Number of the failed attempts that do not count; absent if there is none. */
+  readonly uncounted?: number | undefined;
 }
 
 /** In-memory form of a timer, or of a step during or between attempts. Immutable: a change replaces the object. */

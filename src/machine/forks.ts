@@ -141,7 +141,7 @@ class Fork {
       run.suspendedThrough = copiedThrough;
     }
     const kept = this.#kept(copied);
-    const waiting = new Map<string, StepAttemptFailed>();
+    const waiting = new Map<string, StepAttemptFailed[]>();
     const answered = answeredUpdates([...copied, ...kept]);
     const record = (event: Entry): void => {
       const { command } = event;
@@ -210,12 +210,14 @@ class Fork {
     return { ...entryOf(start, machineTime), commandBytes: historyBytes };
   }
 
-  /** Rebuilds the state derived from an event. `waiting` gets the last failed attempts of the steps that are not settled. */
-  #derive(run: MachineRun, { command }: Entry, waiting: Map<string, StepAttemptFailed>): void {
+  /** Rebuilds the state derived from an event. `waiting` gets the failed attempts of the steps that are not settled. */
+  #derive(run: MachineRun, { command }: Entry, waiting: Map<string, StepAttemptFailed[]>): void {
     const changes = this.#changes;
     if (command.type === "Cancel") run.cancelled();
-    else if (command.type === "StepAttemptFailed") waiting.set(command.key, command);
-    else if (command.type === "Checkpoint") waiting.delete(command.key);
+    else if (command.type === "StepAttemptFailed") {
+      if (waiting.get(command.key)?.push(command) === undefined)
+        waiting.set(command.key, [command]);
+    } else if (command.type === "Checkpoint") waiting.delete(command.key);
     else if (command.type === "AttributesSet") changeAttributes(run, command, changes);
     else if (command.type === "PromiseSettled") keepSettled(run, command.key, changes);
     else if (command.type === "TimerFired" && command.settles === true) {

@@ -23,7 +23,7 @@ import {
 import { operationStateKey, timerKey } from "../model/state/state-keys.ts";
 import { readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
-import type { MachineRun, PendingOperation } from "./active-runs.ts";
+import type { MachineRun, PendingOperation, StepProgress } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
@@ -142,7 +142,13 @@ export function startAttempt(
   const interruptions = interrupted ? (before?.progress?.interruptions ?? 0) + 1 : 0;
   const details = storedDetails(run, before, changes);
   const hasHeartbeat = details.lastHeartbeat !== null;
-  const progress = { startedAttempt: attempt, interruptions, hasHeartbeat, replicaId: 0 };
+  const progress = {
+    ...before?.progress,
+    startedAttempt: attempt,
+    interruptions,
+    hasHeartbeat,
+    replicaId: 0,
+  };
   const failed = before?.attempt ?? 0;
   putOperation(run, { key, deadline: null, attempt: failed, progress }, { details, changes });
   unpark(run, changes);
@@ -199,11 +205,8 @@ export function failAttempt(
   const lastHeartbeat =
     entry.command.lastHeartbeat ??
     (known ? storedDetails(run, before, changes).lastHeartbeat : null);
-  // A failed attempt has ended, so the count of interruptions is reset.
-  const progress =
-    lastHeartbeat === null
-      ? null
-      : { startedAttempt: 0, interruptions: 0, hasHeartbeat: true, replicaId: 0 };
+  const uncounted = (before?.progress?.uncounted ?? 0) + (entry.command.uncounted ? 1 : 0);
+  const progress = betweenAttempts(lastHeartbeat !== null, uncounted);
   const details = { failure, lastHeartbeat };
   putOperation(run, { key, deadline, attempt, progress }, { details, changes });
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
@@ -213,13 +216,22 @@ export function failAttempt(
 /** Schedules an immediate retry of a step whose attempts failed in the source run of this fork. */
 export function takeOverAttempts(
   run: MachineRun,
-  { key, attempt, failure }: StepAttemptFailed,
+  failed: readonly StepAttemptFailed[],
   changes: BatchChanges,
 ): void {
+  const { key, attempt, failure } = failed.at(-1) as StepAttemptFailed;
+  const progress = betweenAttempts(false, failed.filter(({ uncounted }) => uncounted).length);
   const deadline = changes.machineTime;
   const details = { failure, lastHeartbeat: null };
-  putOperation(run, { key, deadline, attempt, progress: null }, { details, changes });
+  putOperation(run, { key, deadline, attempt, progress }, { details, changes });
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
+}
+
+/** Returns the progress of a step whose attempt has failed. That attempt has ended, so the count of interruptions is reset. */
+function betweenAttempts(hasHeartbeat: boolean, uncounted: number): StepProgress | null {
+  const progress = { startedAttempt: 0, interruptions: 0, hasHeartbeat, replicaId: 0 };
+  if (uncounted > 0) return { ...progress, uncounted };
+  return hasHeartbeat ? progress : null;
 }
 
 /** Stores the details of the running attempt's latest heartbeat. */
@@ -234,7 +246,7 @@ export function keepHeartbeat(
   const { failure } = storedDetails(run, before, changes);
   const { startedAttempt = 0, interruptions = 0, replicaId = 0 } = before?.progress ?? {};
   const hasHeartbeat = lastHeartbeat !== null;
-  const progress = { startedAttempt, interruptions, hasHeartbeat, replicaId };
+  const progress = { ...before?.progress, startedAttempt, interruptions, hasHeartbeat, replicaId };
   const { deadline = null, attempt: failed = 0 } = before ?? {};
   const details = { failure, lastHeartbeat };
   putOperation(run, { key, deadline, attempt: failed, progress }, { details, changes });
@@ -269,9 +281,9 @@ function putOperation(
   const before = run.pending(key);
   changes.runs.setPending(run, operation);
   const { failure, lastHeartbeat } = details ?? NO_DETAILS;
-  const { startedAttempt = 0, interruptions = 0, replicaId = 0 } = progress ?? {};
+  const { startedAttempt = 0, interruptions = 0, replicaId = 0, uncounted } = progress ?? {};
   const steps = { attempt, failure, startedAttempt, interruptions, lastHeartbeat, replicaId };
-  const record = { deadline, ...steps, child, isSettled, place, debounceKey };
+  const record = { deadline, ...steps, uncounted, child, isSettled, place, debounceKey };
   changes.putReadable(operationStateKey(run, key), encodeOperationRecord(record));
   const oldDeadline = before?.deadline ?? null;
   if (oldDeadline !== null) changes.remove(timerKey(run, { key, deadline: oldDeadline }));

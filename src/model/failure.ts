@@ -324,3 +324,8 @@ export function read(target: object, key: string): unknown {
     return undefined;
   }
 }
+
+/** True for the failure of an attempt that its node aborted when it closed or left. The outcome of that attempt is unknown. */
+export function isGivenUp({ code, cause }: Failure): boolean {
+  return code === "ERR_STEP_INTERRUPTED" && cause?.code === "ERR_RUNTIME_CLOSED";
+}

@@ -87,6 +87,8 @@ export interface OperationRecord {
   readonly lastHeartbeat: Uint8Array | null;
   /** Replica that runs the newest attempt. @defaultValue 0: unknown */
   readonly replicaId?: number | undefined;
+  /** Number of the failed attempts that do not count. @defaultValue 0 */
+  readonly uncounted?: number | undefined;
   /** The child that the operation waits for. */
   readonly child?: ChildRecord | undefined;
   /** True for a promise that is already settled. @defaultValue false */
@@ -221,6 +223,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     interruptions: record.interruptions || null,
     lastHeartbeat,
     replicaId: record.replicaId || null,
+    uncounted: record.uncounted || null,
     child: child === undefined ? null : { ...child, policy: childPolicyToWire(child.policy) },
     isSettled: record.isSettled === true ? true : null,
     place: place === undefined ? null : queueEntryToWire(place),
@@ -240,6 +243,7 @@ export function decodeOperationRecord(encoded: Uint8Array): OperationRecord {
     interruptions: uint32(wire.interruptions, "OperationRecord.interruptions"),
     lastHeartbeat: someBytes(wire.lastHeartbeat, "OperationRecord.lastHeartbeat"),
     ...(replicaId === 0 ? null : { replicaId }),
+    ...(wire.uncounted ? { uncounted: uint32(wire.uncounted, "OperationRecord.uncounted") } : null),
     ...(wire.child ? { child: childFromWire(wire.child) } : null),
     ...(flag(wire.isSettled, "OperationRecord.isSettled") ? { isSettled: true } : null),
     ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),

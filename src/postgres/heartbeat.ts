@@ -10,6 +10,7 @@ import { ONLY_GROUP } from "../cluster/form.ts";
 import { IntervalTimer } from "../cluster/interval-timer.ts";
 import { DatabaseLostCommitsError, JoinRefusedError, NoQuorumError } from "../errors/index.ts";
 import type { Member } from "../model/commands/members.ts";
+import { ReportedClock } from "../replica/log-clock.ts";
 import { DURABLY } from "./database.ts";
 import { type Dependencies, Job, notify } from "./job.ts";
 import type { PostgresLog } from "./log.ts";
@@ -193,7 +194,7 @@ export class Heartbeat {
     if (this.#successor !== null) await this.#release(this.#successor);
     await this.#renew();
     if (this.replicaId === 0) await this.#register();
-    const askedAt = this.#parts.scheduler.now();
+    const clock = new ReportedClock(this.#parts.scheduler);
     const rows = await database.query<BeatRow>(BEAT, [this.#bootId]);
     const [lease] = rows;
     const term = Number(lease?.term ?? 0);
@@ -202,7 +203,8 @@ export class Heartbeat {
       throw new DatabaseLostCommitsError({ database: database.name, reason });
     }
     this.#missedBeats = 0;
-    log.databaseOffsetMs = Number(lease.clock) - askedAt;
+    clock.reportedMs = Number(lease.clock);
+    log.databaseClock = clock;
     const expired = this.#readNodes(rows);
     this.nodesTerm = term;
     const [holder, successor] = [Number(lease.holder), Number(lease.successor)];

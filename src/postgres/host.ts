@@ -185,7 +185,7 @@ export class PostgresHost implements RaftHost {
     leave: async (options) => {
       const { drainMs } = leaveBounds(options);
       this.#removable(this.#options.nodeId);
-      await this.#group?.drain(drainMs);
+      await this.#group?.drain(drainMs, true);
     },
   };
 

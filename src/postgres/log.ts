@@ -29,7 +29,7 @@ import { readValue } from "../model/state/state-rows.ts";
 import { batchMachineTime } from "../model/wire/batch.ts";
 import { NO_BYTES } from "../raft/types.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
-import { LogClock } from "../replica/log-clock.ts";
+import { LogClock, type ReportedClock } from "../replica/log-clock.ts";
 import { FLUSH_SECONDS } from "../replica/log-host.ts";
 import { type Limits, OUTSIDE_SHARE } from "../replica/options.ts";
 import { ProposalQueue } from "../replica/proposal-queue.ts";
@@ -91,14 +91,11 @@ export class PostgresLog implements ReplicatedLog {
   hasListeners = false;
   /** Size of the rows that this node has appended, in bytes. */
   appendedBytes = 0;
-  /** Offset from the monotonic clock to the database's; null before the first heartbeat. */
-  databaseOffsetMs: number | null = null;
+  /** Null before the first heartbeat. */
+  databaseClock: ReportedClock | null = null;
   /** Returns the time of the database. */
-  readonly referenceMs = (): number => {
-    const { scheduler } = this.#parts;
-    const offsetMs = this.databaseOffsetMs;
-    return offsetMs === null ? scheduler.wallMs() : scheduler.now() + offsetMs;
-  };
+  readonly referenceMs = (isFreshOnly = false): number =>
+    this.#parts.scheduler.wallMs() - (this.databaseClock?.aheadOfMs(isFreshOnly) ?? 0);
   readonly #parts: PostgresLogParts;
   readonly #proposals: ProposalQueue;
   readonly #transfers: Job;

@@ -54,6 +54,7 @@ export function followLeader(peer: Peer, message: Message): void {
         to: message.from,
         context: message.context,
         hostSilent: peer.hostSilent,
+        isDiskOnly: peer.isDiskOnly,
         waitTicks: peer.promisedTicks,
       });
       break;

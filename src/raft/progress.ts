@@ -41,6 +41,7 @@ export class Progress {
    * terms are stale and discarded.
    */
   hostSilent: boolean | null = null;
+  isDiskOnly = false;
   readonly inflights: Inflights;
   #match: number;
   #next: number;

@@ -245,9 +245,10 @@ export class RawNode {
    * Reports whether this peer's host is unresponsive: the application hangs while the core keeps running. Heartbeat responses carry the
    * flag to the leader, which shows it in {@link status}. The core bases no decision on it, and it is not persisted.
    */
-  hostSilent(isSilent: boolean): void {
+  hostSilent(isSilent: boolean, isDiskOnly = false): void {
     this.#guarded(() => {
       this.#peer.hostSilent = isSilent;
+      this.#peer.isDiskOnly = isDiskOnly;
     });
   }
 

@@ -40,6 +40,8 @@ export interface ProgressStatus {
    * value that its own host reported.
    */
   readonly hostSilent: boolean | null;
+  /** With `hostSilent`: only the host's disk has stalled. */
+  readonly isDiskOnly: boolean;
   readonly inflightMessages: number;
   readonly inflightBytes: number;
   readonly isInflightFull: boolean;
@@ -88,6 +90,7 @@ export function statusOf(peer: Peer): Status {
         recentlyActive: view.recentlyActive,
         wasActive: view.wasActive,
         hostSilent: id === peer.id ? peer.hostSilent : view.hostSilent,
+        isDiskOnly: id === peer.id ? peer.isDiskOnly : view.isDiskOnly,
         inflightMessages: view.inflights.count,
         inflightBytes: view.inflights.bytes,
         isInflightFull: view.inflights.isFull(),

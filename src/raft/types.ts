@@ -157,6 +157,8 @@ export interface Message {
   readonly rejectHint: number;
   /** heartbeatResponse only: the sender's host is unresponsive; see RawNode.hostSilent. */
   readonly hostSilent: boolean;
+  /** With `hostSilent`: only the host's disk has stalled. */
+  readonly isDiskOnly: boolean;
   /**
    * heartbeat: ticks that a majority took to acknowledge this leader's newest round. heartbeatResponse: ticks after the heartbeat for
    * which the sender supports this leader without further messages. 0: not reported.
@@ -231,6 +233,7 @@ export function makeMessage(init: MessageInit, origin?: MessageOrigin): Message 
     reject: init.reject ?? false,
     rejectHint: init.rejectHint ?? 0,
     hostSilent: init.hostSilent ?? false,
+    isDiskOnly: init.isDiskOnly ?? false,
     waitTicks: init.waitTicks ?? 0,
     context: init.context ?? NO_BYTES,
     responses: init.responses ?? NO_MESSAGES,

@@ -15,8 +15,8 @@ export const CLOCK_AHEAD_MAX_MS = 60_000;
 
 export interface LogClockOptions {
   readonly scheduler: Scheduler;
-  /** Returns the time of most voters, or of the database. @defaultValue the wall clock */
-  readonly referenceMs?: (() => number) | undefined;
+  /** Returns the time of most voters, or of the database. `isFreshOnly`: a stale report counts as agreeing. @defaultValue the wall clock */
+  readonly referenceMs?: ((isFreshOnly?: boolean) => number) | undefined;
   /** If the wall clock is further ahead than this, in ms, the clock jumps to it. @defaultValue 1000 */
   readonly clockSkewMaxMs?: number | undefined;
   /** Called with the size of each jump, in ms. */
@@ -24,10 +24,50 @@ export interface LogClockOptions {
 }
 
 /** Returns the wall clock, or the reference if the wall clock is far ahead of it. */
-export function trustedWallMs({ scheduler, referenceMs }: LogClockOptions): number {
+export function trustedWallMs(
+  { scheduler, referenceMs }: LogClockOptions,
+  isFreshOnly = false,
+): number {
   const wallMs = scheduler.wallMs();
-  const reference = referenceMs?.() ?? wallMs;
+  const reference = referenceMs?.(isFreshOnly) ?? wallMs;
   return wallMs - reference > CLOCK_AHEAD_MAX_MS ? reference : wallMs;
+}
+
+/** A wall clock that has moved by more than this against the monotonic clock has been stepped, in ms. */
+const STEP_MIN_MS = 1000;
+
+/**
+ * Another machine's clock, as it last reported it. It advances with this node's monotonic clock, so that a step of this node's wall clock
+ * shows at once. The report is then stale: the other clock may have been stepped too, as after a sleep.
+ */
+export class ReportedClock {
+  readonly #scheduler: Scheduler;
+  /** This node's clocks when the report was asked for or arrived. */
+  readonly #wallAt: number;
+  readonly #monotonicAt: number;
+  /** The reported time, in ms; null until it is known. */
+  reportedMs: number | null = null;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+    this.#wallAt = scheduler.wallMs();
+    this.#monotonicAt = scheduler.now();
+  }
+
+  get isStale(): boolean {
+    return Math.abs(this.#aheadOf(this.#wallAt)) > STEP_MIN_MS;
+  }
+
+  /** Returns how far this node's wall clock is ahead of it, in ms. */
+  aheadOfMs(isFreshOnly: boolean): number {
+    return this.reportedMs === null || (isFreshOnly && this.isStale)
+      ? 0
+      : this.#aheadOf(this.reportedMs);
+  }
+
+  #aheadOf(thenMs: number): number {
+    return this.#scheduler.wallMs() - (thenMs + this.#scheduler.now() - this.#monotonicAt);
+  }
 }
 
 /** The clock of one group on one node. */

@@ -288,6 +288,11 @@ export class Replica implements ReplicatedLog {
     return result;
   }
 
+  /** Sends the waiting proposals to the followers, without waiting for the flush in flight. */
+  appendWaiting(): void {
+    this.steer((node) => this.#append(node));
+  }
+
   /** Shortens the leader lease after a connection broke, because other nodes may consider this one dead. See leader-lease.ts. */
   doubtLease(): void {
     this.#reads.lease.doubt();

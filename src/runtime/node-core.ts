@@ -54,6 +54,8 @@ export interface ExecutionOptions {
   readonly idleEvictionMs: number;
   /** @defaultValue 15 s */
   readonly stallTimeoutMs?: number | undefined;
+  /** Time for which a worker may block its main thread, in ms. @defaultValue 0 */
+  readonly watchdogMs?: number | undefined;
   readonly maxResidentRuns: number;
   /** Maximum total history size of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
@@ -531,8 +533,7 @@ export class NodeCore {
     this.#keySource?.stop();
     host.closing();
     if (group !== null) {
-      if (this.#failure === null)
-        await (drainMs > 0 ? group.drain(drainMs) : group.saveHeartbeats());
+      if (this.#failure === null) await group.drain(drainMs, true);
       if (this.#failure === null) await host.transferToVoter();
       if (this.#failure === null && this.dataDir) await this.#allowCompression(this.dataDir, group);
       this.#isStopped = true;

@@ -366,6 +366,7 @@ export function checkExecution(options: RuntimeOptions, isProduction: boolean): 
     ),
     replay: oneOf("replay", options.replay, ["onEviction", "always"]),
     stallTimeoutMs: checkStallTimeout(options.stallTimeout ?? "15s"),
+    watchdogMs: parseDuration(options.watchdog ?? "15s", "watchdog"),
     idleEvictionMs: parseDuration(options.idleEviction ?? "1m", "idleEviction"),
     maxResidentRuns: checkCount("maxResidentRuns", options.maxResidentRuns ?? 10_000, 1),
     maxResidentBytes: checkSize(

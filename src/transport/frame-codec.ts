@@ -146,6 +146,7 @@ function recordOf({ group, message }: GroupMessage): raftwork.RaftMessage.$Prope
     reject: message.reject,
     rejectHint: message.rejectHint,
     hostSilent: message.hostSilent,
+    isDiskOnly: message.isDiskOnly,
     waitTicks: message.waitTicks,
     context: message.context,
   };
@@ -192,6 +193,7 @@ function messageOf(record: raftwork.RaftMessage): GroupMessage {
     reject: record.reject,
     rejectHint,
     hostSilent: record.hostSilent,
+    isDiskOnly: record.isDiskOnly,
     waitTicks: record.waitTicks,
     context: own(record.context),
   });

@@ -194,7 +194,8 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
     .filter(({ attempt }) => attempt > 0)
     .sort((one, other) => other.attempt - one.attempt);
   if (run.isHeld === true) return { mark: "waits", text: heldText(operations), cause: null };
-  if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS) {
+  // Only the node knows how many of the attempts count.
+  if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS && run.needsLook !== null) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
   }
   if (run.deadLetters !== undefined) {

@@ -12,6 +12,7 @@ import {
 } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
 import { canRetryNow } from "../machine/pauses.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import type { StepReports } from "../model/commands/step-messages.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger } from "../util/logger.ts";
@@ -333,10 +334,17 @@ export class WorkflowEngine implements ExecutorOwner {
     this.#dispatcher.drain(this.#slots.values(), drained);
   }
 
-  /** Resolves when the latest heartbeats of the steps in flight are committed, or are with the leader. */
-  async saveHeartbeats(): Promise<void> {
+  /** Aborts the attempts that run on this node, and records that as their end. Called during a drain. */
+  giveUpSteps(reason: Error): void {
+    if (this.#dispatcher.knownLevel < LEVELS.givenUpAttempts) return;
+    this.assigned?.giveUp(reason);
+    this.#dispatcher.giveUpSteps(reason);
+  }
+
+  /** Resolves when what the next leader needs to know of the steps in flight is committed, or is with the leader. */
+  async saveSteps(): Promise<void> {
     await this.assigned?.saveHeartbeats();
-    await this.#dispatcher.saveHeartbeats();
+    await this.#dispatcher.saveSteps();
   }
 
   /** Starts steps again after a drain. */

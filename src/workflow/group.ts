@@ -49,8 +49,8 @@ import {
   type StepLink,
 } from "./leader/step-link.ts";
 
-/** How long a node that stops its steps waits for their heartbeats to be committed, in ms. */
-const SAVE_HEARTBEATS_MS = 500;
+/** How long a node that stops its steps waits for their records to be committed, in ms. */
+const SAVE_STEPS_MS = 500;
 
 /** Events of a group. Called after the state has changed; must not throw. */
 export interface GroupListener
@@ -376,20 +376,14 @@ export class WorkflowGroup {
     this.#loadOlderGraphs({ name, version });
   }
 
-  /** Stops starting steps. Resolves when those in flight have ended and are applied, or after `drainMs` with their heartbeats saved. */
-  async drain(drainMs: number): Promise<void> {
-    const isDrained = await this.#within(drainMs, (done) => {
-      this.#engine.drain(done);
-    });
-    if (!isDrained) await this.saveHeartbeats();
-  }
-
-  /** Writes the latest heartbeats of the steps in flight, so that their next attempts resume from there. */
-  async saveHeartbeats(): Promise<void> {
-    await this.#within(
-      SAVE_HEARTBEATS_MS,
-      (resolve) => void this.#engine.saveHeartbeats().then(resolve),
-    );
+  /**
+   * Stops starting steps. Resolves when those in flight have ended and are applied, or after `drainMs` when the next leader can continue
+   * them. `isFinal`: this node is about to go, so it gives up its own.
+   */
+  async drain(drainMs: number, isFinal = false): Promise<void> {
+    if (await this.#within(drainMs, (done) => this.#engine.drain(done))) return;
+    if (isFinal) this.#engine.giveUpSteps(new RuntimeClosedError());
+    await this.#within(SAVE_STEPS_MS, (resolve) => void this.#engine.saveSteps().then(resolve));
   }
 
   /** Resolves with false if `work` has not called back within `limitMs`. */

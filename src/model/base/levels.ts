@@ -63,4 +63,9 @@ export const LEVELS = {
   compression: 5,
   /** `Retire.kept`, which gives a run the raised retention of its workflow. */
   raisedRetention: 5,
+
+  /** `StepAttemptFailed.uncounted`, which apply adds up in the step's row. */
+  uncountedAttempts: 6,
+  /** An orderly stop records its attempts as failed. An older leader would not know that their outcome is unknown. */
+  givenUpAttempts: 6,
 } as const;

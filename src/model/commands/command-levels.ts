@@ -56,6 +56,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [30, 5],
     ]),
   ],
+  // StepAttemptFailed: uncounted.
+  [4, new Map([[10, LEVELS.uncountedAttempts]])],
   // TimerFired: settles.
   [7, new Map([[4, 2]])],
   // Signal: follow, workflow_name, keep_id.

@@ -68,6 +68,8 @@ export interface StepAttemptFailed extends RunRef {
   readonly tookMs?: number | undefined;
   /** As in Checkpoint. */
   readonly call?: CallFacts | undefined;
+  /** True if the attempt does not count towards the step's maximum. */
+  readonly uncounted?: boolean | undefined;
 }
 
 /** A heartbeat of a step attempt. Not a history event. */
@@ -243,6 +245,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
     failure: { fromWire: someFailure, toWire: failureToWire },
     retryDelayMs: uint64,
     lastHeartbeat: optional(bytes),
+    uncounted: optional(flag),
     call: optional({ fromWire: callFactsFromWire, toWire: callFactsToWire }),
   }),
   StepHeartbeat: tableForm(5, "StepHeartbeat", {

@@ -230,8 +230,8 @@ export class HostThread {
         this.mirror?.now();
         return result;
       },
-      drain: async (drainMs) => {
-        await this.#opened().drain(drainMs);
+      drain: async ({ drainMs, isFinal }) => {
+        await this.#opened().drain(drainMs, isFinal);
         return null;
       },
     };

@@ -2,9 +2,11 @@
  * AppliedEffects routes the effects of applied batches on this node: events to executors, timers and attempts to the dispatcher, run ends
  * to all of them. It also notifies the listener.
  */
+
 import type { ActiveRun, Effect, RunEndedEffect } from "../../machine/effects.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Command, ForkOrigin } from "../../model/commands/command.ts";
+import { isGivenUp } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -211,7 +213,7 @@ const OUTCOMES: ReadonlySet<string> = new Set<OutcomeType>([
 function failedStep(command: Command): StepFailed | null {
   if (command.type === "StepAttemptFailed") {
     const { key, failure, retryDelayMs } = command;
-    return { key, failure, retryDelayMs };
+    return isGivenUp(failure) ? null : { key, failure, retryDelayMs };
   }
   if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return null;
   return parseOperationKey(command.key).kind === "step"

@@ -4,7 +4,11 @@
  * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
 
-import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
+import {
+  HeartbeatTimeoutError,
+  StepInterruptedError,
+  StepTimeoutError,
+} from "../../errors/index.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
@@ -136,6 +140,21 @@ export class StepAttempt {
     this.step.abort(reason);
   }
 
+  /**
+   * Aborts the attempt because its node stops in good order. It ends like a failed one, with an error that `isGivenUp` recognizes.
+   * An `atMostOnce` step has no further attempt, and is left to the next leader.
+   */
+  giveUp(reason: Error): void {
+    const { operation, work } = this.#options;
+    if (work.settings.isAtMostOnce) return;
+    const error = new StepInterruptedError({
+      stepName: operation.name,
+      interruptions: 1,
+      cause: reason,
+    });
+    this.#abortWith({ type: "threw", error }, reason);
+  }
+
   #startClock(): void {
     const { work, totalLeftMs: totalMs, node } = this.#options;
     const { timeoutMs, heartbeatTimeoutMs: heartbeatMs } = work.settings;
@@ -154,15 +173,19 @@ export class StepAttempt {
         : bound === "timeout"
           ? new StepTimeoutError({ stepName, timeoutMs: timeoutMs ?? 0 })
           : new HeartbeatTimeoutError({ stepName, timeoutMs: heartbeatTimeoutMs ?? 0 });
+    this.#abortWith({ type: bound === "total" ? "outOfTime" : "threw", error }, error);
+  }
+
+  #abortWith(end: AttemptEnd, reason: Error): void {
     const expire = (): void => {
       if (this.#hasEnded) return;
-      this.#end({ type: bound === "total" ? "outOfTime" : "threw", error });
-      this.step.abort(error);
+      this.#end(end);
+      this.step.abort(reason);
     };
     const { commit } = this.step;
     if (commit === null) return expire();
     // The database decides the outcome of a commit. The function gets one more macrotask to return it.
-    this.step.signalAbort(error);
+    this.step.signalAbort(reason);
     void commit.then(() => this.#options.node.scheduler.setImmediate(expire));
   }
 

@@ -2,7 +2,7 @@
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Failure } from "../../model/commands/command.ts";
-import { isInstance } from "../../model/failure.ts";
+import { isGivenUp, isInstance } from "../../model/failure.ts";
 import { type RetryDecision, retryDecision } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -46,7 +46,7 @@ export class StepRetries {
   readonly #attemptsBefore: number;
   /** Number of later failed attempts that do not count either. */
   #uncounted: number;
-  /** Number of those that were only told to wait. */
+  /** Number of those that do not raise the backoff. */
   #waits: number;
 
   constructor(
@@ -68,6 +68,7 @@ export class StepRetries {
     if (isInstance(error, ContextMisuseError)) return MISUSED;
     if (!isAtMostOnce && isUncounted(failure)) this.#uncounted += 1;
     if (isWait(failure)) this.#waits += 1;
+    if (isGivenUp(failure)) return { type: "retry", delayMs: 0 };
     const decision = retryDecision({
       policy: { ...policy, maximumAttempts: policy.maximumAttempts + this.#uncounted },
       attempt: attempt - this.#attemptsBefore,

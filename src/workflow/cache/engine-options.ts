@@ -73,6 +73,8 @@ export interface EngineSettings extends ExecutorSettings {
   readonly idleEvictionMs: number;
   /** Time after which due work that does not move is reported, in ms. @defaultValue 15 s */
   readonly stallTimeoutMs?: number | undefined;
+  /** Time for which a worker may block its main thread, in ms. @defaultValue 0 */
+  readonly watchdogMs?: number | undefined;
   readonly maxResidentRuns: number;
   /** Limit on the history bytes of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;

@@ -10,6 +10,7 @@ import {
   type Failure,
   type RunStart,
 } from "../../model/commands/command.ts";
+import { isGivenUp } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
@@ -61,6 +62,7 @@ export interface EventSummary {
 const STEP: RegExp = /(?:^|\/)step:[^/]*$/;
 /** Matches the key of a validator's verdict on an update. */
 const VERDICT = /^condition:[^/]*$/;
+const GIVEN_UP = "givenUp";
 const ACCEPTED: ReadonlySet<string | null> = new Set(["started", "existing", "done"]);
 
 /** Summarizes an event. */
@@ -120,6 +122,7 @@ export function terminationAt(seq: number): EventSummary {
 function outcomeIn(command: Command): string | null {
   if (command.type === "Sent") return command.outcome;
   if (command.type === "ChildEnded") return command.status;
+  if (command.type === "StepAttemptFailed") return isGivenUp(command.failure) ? GIVEN_UP : null;
   if (command.type !== "Checkpoint") return null;
   const { key, outcome } = command;
   if (isPatchKey(key)) return answerOf(key, outcome) === false ? null : "patched";
@@ -160,7 +163,7 @@ export function isUnknown(event: EventSummary): boolean {
   const { type, failure } = event;
   const code = (type === "Checkpoint" ? failure?.cause : failure)?.code;
   const isTimeout = code === "ERR_STEP_TIMEOUT" || code === "ERR_HEARTBEAT_TIMEOUT";
-  return isInterruption(event) || (event.isStep && isTimeout);
+  return isInterruption(event) || event.outcome === GIVEN_UP || (event.isStep && isTimeout);
 }
 
 /** True for the outcome or the failed attempt of a compensation. */

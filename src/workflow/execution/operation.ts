@@ -28,7 +28,7 @@ import type {
   SentCall,
   TimerSet,
 } from "../../model/commands/command.ts";
-import { errorOf, isInstance } from "../../model/failure.ts";
+import { errorOf, isGivenUp, isInstance } from "../../model/failure.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
@@ -198,7 +198,7 @@ interface StepCount {
   readonly attemptsBefore: number;
   /** Number of later failed attempts that do not count either. */
   readonly uncountedAttempts: number;
-  /** Number of those that were only told to wait. */
+  /** Number of those that do not raise the backoff. */
   readonly waits: number;
   /** Machine time in ms from which durations count: the step's call, or the last resume of its run. */
   readonly since: number;
@@ -239,7 +239,8 @@ export class Operation {
   #prepared: Prepared | null = null;
   #state: "pending" | "resolved" | "rejected" = "pending";
   /** Null until an attempt fails or the run resumes. */
-  #count: (StepCount & { readonly newestFailed: number }) | null = null;
+  #count: (StepCount & { readonly newestFailed: number; readonly isGivenUp: boolean }) | null =
+    null;
 
   constructor(options: OperationOptions, calledAfterSeq: number, follows = 0, isRecorded = false) {
     this.key = options.key;
@@ -284,12 +285,23 @@ export class Operation {
     return (this.#count?.newestFailed ?? 0) > 0;
   }
 
+  /** True if the latest attempt in the history was aborted by an orderly stop. */
+  get wasGivenUp(): boolean {
+    return this.#count?.isGivenUp === true;
+  }
+
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     const { counted } = this;
     const uncountedAttempts = counted.uncountedAttempts + (isUncounted(failure) ? 1 : 0);
     const waits = counted.waits + (isWait(failure) ? 1 : 0);
-    this.#count = { ...counted, uncountedAttempts, waits, newestFailed: attempt };
+    this.#count = {
+      ...counted,
+      uncountedAttempts,
+      waits,
+      newestFailed: attempt,
+      isGivenUp: isGivenUp(failure),
+    };
   }
 
   /** Restarts the count of attempts and time, because the run resumed at machine time `since`. */
@@ -301,6 +313,7 @@ export class Operation {
       uncountedAttempts: 0,
       waits: 0,
       newestFailed,
+      isGivenUp: this.wasGivenUp,
     };
   }
 
@@ -475,8 +488,9 @@ export function isUncounted(failure: Failure): boolean {
   return isWait(failure) || isEngineFailure(failure);
 }
 
-/** True for a `RetryAfter` that uses no attempt. */
+/** True for a `RetryAfter` that uses no attempt, and for an attempt that an orderly stop has aborted. */
 export function isWait(failure: Failure): boolean {
+  if (isGivenUp(failure)) return true;
   const isRequest = failure.code === "ERR_RETRY_AFTER";
   return isRequest && Reflect.get(errorOf(failure), "usesAttempt") === false;
 }

@@ -288,9 +288,14 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.#drains.wait(all, onDrained);
   }
 
-  /** Resolves when the latest heartbeats of the steps in flight are committed. */
-  async saveHeartbeats(): Promise<void> {
-    await Promise.all(this.#attempts.saveHeartbeats());
+  /** Resolves when the workers and latest heartbeats of the steps in flight are committed. */
+  async saveSteps(): Promise<void> {
+    await Promise.all(this.#attempts.tasks.flatMap((task) => task.save?.() ?? []));
+  }
+
+  /** Aborts the attempts that the leader runs itself, and records that. */
+  giveUpSteps(reason: Error): void {
+    for (const task of this.#attempts.tasks) task.giveUp?.(reason);
   }
 
   /** Undoes one `drain`. After the last one, the deferred steps start. */

@@ -3,12 +3,12 @@
  * handed to its node's worker side (workflow/worker/). From then on it is like a remote attempt: the log records its worker.
  */
 import type { PendingOperation } from "../../machine/effects.ts";
+import type { Command } from "../../model/commands/command.ts";
 import type { StepAssignment } from "../../model/commands/step-messages.ts";
 import type { StepAttempt } from "../attempt/step-attempt.ts";
 import { longRunningAttempt } from "../attempt/step-retries.ts";
 import type { StepRunOwner } from "../attempt/step-run.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
-import { NO_OWNER } from "./proposals.ts";
 import { RemoteAttempt, type RemoteAttemptOwner, type RemoteWorker } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf, type Task, type TaskOwner } from "./task.ts";
@@ -24,8 +24,8 @@ interface NewAttempt {
   readonly number: number;
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** True if the log records its worker, where it continues. */
-  readonly isWorkerRecorded: boolean;
+  /** True if its worker has it already. */
+  readonly isContinued: boolean;
   /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: () => number;
 }
@@ -33,7 +33,7 @@ interface NewAttempt {
 /** Assigns an attempt to a worker. */
 export function remoteAttempt(
   task: AttemptTask,
-  { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs }: NewAttempt,
+  { owner, work, number, isStartRecorded, isContinued, elapsedMs }: NewAttempt,
   worker: RemoteWorker,
 ): RemoteAttempt {
   // No spread, because this runs for every step that is sent away.
@@ -43,7 +43,7 @@ export function remoteAttempt(
     work,
     number,
     isStartRecorded,
-    isWorkerRecorded,
+    isContinued,
     elapsedMs,
     worker,
     operation: task.operation,
@@ -53,14 +53,9 @@ export function remoteAttempt(
   });
 }
 
-/** Records the worker of a long-running attempt in the log, so that the next leader waits for it there. */
-export function recordWorker(
-  task: Task,
-  owner: TaskOwner,
-  { number: attempt, replicaId }: Pick<RemoteAttempt, "number" | "replicaId">,
-): void {
-  const command = { key: task.operation.key, attempt, replicaId, ...refOf(task.slot) };
-  owner.propose({ type: "StepPlaced", ...command }, task, NO_OWNER);
+/** Returns the command that records the worker of a task's latest attempt, so that the next leader waits for it there. 0 withdraws the record. */
+export function workerRecord({ slot, operation, attempts }: Task, replicaId: number): Command {
+  return { type: "StepPlaced", key: operation.key, attempt: attempts, replicaId, ...refOf(slot) };
 }
 
 /**
@@ -100,18 +95,15 @@ interface MaybeLongRunning {
   readonly elapsedMs: () => number;
 }
 
-/**
- * Lets an attempt outlive this term. Returns null if it is not long-running, if no other node can lead, or if some member does not support
- * recorded workers.
- */
+/** Hands an attempt to this node's worker side, so that it can outlive this term. Returns null if no other node can lead. */
 export function outliveTerm(
   task: AttemptTask,
   attempt: StepAttempt,
   { placement, ...known }: MaybeLongRunning,
 ): RemoteAttempt | null {
   const { owner, work, elapsedMs } = known;
-  const { number, tookMs } = attempt;
-  if (tookMs < LONG_RUNNING_MS || placement === null || !owner.hasMoreToReport) return null;
+  const { number } = attempt;
+  if (placement === null) return null;
   const { slot, operation, term } = task;
   const assignment: StepAssignment = {
     ...refOf(slot),
@@ -132,8 +124,9 @@ export function outliveTerm(
     term,
   });
   if (worker === null) return null;
-  const longRunning = { ...known, number, isStartRecorded: true, isWorkerRecorded: true };
-  const placed = remoteAttempt(task, longRunning, worker);
-  recordWorker(task, owner, placed);
-  return placed;
+  return remoteAttempt(
+    task,
+    { ...known, number, isStartRecorded: true, isContinued: true },
+    worker,
+  );
 }

@@ -5,6 +5,8 @@
  * work of its kind has moved meanwhile. So a burst that is being worked off is none. Neither are running steps, nor waits that the user
  * has asked for: capacity, a queue, a pause, a hold, a retry delay.
  *
+ * A worker that is busy within `watchdog` is no stall either. Only a stall of the leader itself is a reason to transfer leadership.
+ *
  * It counts checks and not time, so a process that was stopped for a while reports nothing. An ordinary step only increments counters.
  */
 import type { Stall } from "../../api/cluster.ts";
@@ -27,6 +29,8 @@ const DESCRIPTIONS: Readonly<Record<Reason, string>> = {
   label: "no node with the label of a step can run it",
 };
 const REASONS = Object.keys(DESCRIPTIONS) as Reason[];
+/** Reasons that lie with a worker. Another leader would wait for it too. */
+const OF_WORKERS: ReadonlySet<Reason> = new Set(["delivery", "label"]);
 
 const CHECKS_PER_TIMEOUT = 5;
 /** Number of slots, and of runs, that one check examines. The next one continues there. */
@@ -49,7 +53,10 @@ interface Watched extends Due {
 }
 
 type WatchOptions = Pick<DispatcherOptions, "log" | "proposals" | "runs" | "logger"> & {
-  readonly settings: { readonly stallTimeoutMs?: number | undefined };
+  readonly settings: {
+    readonly stallTimeoutMs?: number | undefined;
+    readonly watchdogMs?: number | undefined;
+  };
 };
 
 interface Slots {
@@ -85,7 +92,7 @@ export class ProgressWatch {
   get reasons(): Stall[] {
     return REASONS.map((reason) => {
       const checks = this.#watched.get(reason)?.checks ?? 0;
-      const forMs = checks < CHECKS_PER_TIMEOUT ? 0 : checks * this.everyMs;
+      const forMs = checks < this.#checksMax(reason) ? 0 : checks * this.everyMs;
       return { reason, description: DESCRIPTIONS[reason], forMs };
     });
   }
@@ -105,7 +112,8 @@ export class ProgressWatch {
     }
     const count = this.#options.proposals.committedCount + this.#dispatcher.startedCount;
     const checks = count === this.#activity.count ? this.#activity.checks + 1 : 0;
-    const handsOver = checks >= CHECKS_PER_TIMEOUT && (this.stall?.reason ?? "label") !== "label";
+    const isOwn = ({ reason, forMs }: Stall): boolean => forMs > 0 && !OF_WORKERS.has(reason);
+    const handsOver = checks >= CHECKS_PER_TIMEOUT && this.reasons.some(isOwn);
     this.#activity = { count, checks: handsOver ? 0 : checks };
     return handsOver;
   }
@@ -121,7 +129,7 @@ export class ProgressWatch {
     const isActive = run !== undefined && this.#options.runs.activeRun(run.workflowId) === run;
     const due = [...this.#due(slot ? [slot] : [], isActive ? [run] : [])];
     const isMissing = !due.some((one) => one.reason === reason && one.key === key);
-    const isStalled = watched.checks >= CHECKS_PER_TIMEOUT;
+    const isStalled = watched.checks >= this.#checksMax(reason);
     const isGone = isMissing && (watched.wasMissing || reason !== "label");
     watched.wasMissing = isMissing;
     if (isGone || this.#movedOf(reason) !== watched.moved) {
@@ -129,7 +137,7 @@ export class ProgressWatch {
       if (isStalled) this.#options.logger.info({ reason }, "stalled work has moved or ended");
     } else {
       if (!isMissing && (isStalled || !this.#waitsForLog(reason))) watched.checks += 1;
-      if (isStalled || watched.checks < CHECKS_PER_TIMEOUT) return;
+      if (isStalled || watched.checks < this.#checksMax(reason)) return;
       const forMs = watched.checks * this.everyMs;
       const fields = { reason, description: DESCRIPTIONS[reason], forMs };
       this.#options.logger.error(
@@ -137,6 +145,12 @@ export class ProgressWatch {
         "work is stalled",
       );
     }
+  }
+
+  /** Returns the number of checks after which work that waits for this reason has stalled. */
+  #checksMax(reason: Reason): number {
+    const busyMs = reason === "delivery" ? (this.#options.settings.watchdogMs ?? 0) : 0;
+    return Math.max(CHECKS_PER_TIMEOUT, Math.ceil(busyMs / this.everyMs));
   }
 
   /** True if the log stands still, which explains why work of this kind does. */

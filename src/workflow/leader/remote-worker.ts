@@ -366,8 +366,6 @@ export type RemoteAttemptEnd =
 export interface RemoteAttemptOwner {
   /** The attempt is alive; `details` are a payload. */
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void;
-  /** The attempt has started and is long-running. */
-  remoteLongRunning(attempt: RemoteAttempt): void;
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void;
 }
 
@@ -376,8 +374,8 @@ interface RemoteAttemptOptions extends RunRef {
   readonly number: number;
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** True if the log records that it runs on `place`, possibly assigned by an earlier leader. */
-  readonly isWorkerRecorded: boolean;
+  /** True if the worker has it already, from an earlier leader or from this node's leader side. The log then records that worker. */
+  readonly isContinued: boolean;
   readonly worker: RemoteWorker;
   readonly operation: Pick<Operation, "key" | "name">;
   readonly work: StepWork;
@@ -401,7 +399,10 @@ const GRACE_MS = 2000;
 export class RemoteAttempt {
   readonly number: number;
   readonly isStartRecorded: boolean;
-  readonly isWorkerRecorded: boolean;
+  /** True if the log records its worker, or that record is on its way. */
+  isWorkerRecorded: boolean;
+  /** On this node's monotonic clock. */
+  readonly assignedAt: number;
   /** Its {@link attemptId}. */
   readonly id: string;
   readonly lastHeartbeat: Uint8Array | null;
@@ -425,8 +426,9 @@ export class RemoteAttempt {
     this.lastHeartbeat = options.lastHeartbeat;
     this.number = options.number;
     this.isStartRecorded = options.isStartRecorded;
-    this.isWorkerRecorded = options.isWorkerRecorded;
-    this.isMaybeThere = options.isWorkerRecorded;
+    this.isWorkerRecorded = options.isContinued;
+    this.isMaybeThere = options.isContinued;
+    this.assignedAt = options.scheduler.now();
     this.#clock = this.#createClock();
     this.#offer = options.worker.nextOffer();
     options.worker.attempts.set(this.id, this);
@@ -449,7 +451,7 @@ export class RemoteAttempt {
       offer: this.#offer,
       elapsedMs: Math.floor(this.#options.elapsedMs()),
       lastHeartbeat,
-      isPlaced: this.isWorkerRecorded,
+      isPlaced: this.#options.isContinued,
     };
   }
 
@@ -478,8 +480,9 @@ export class RemoteAttempt {
     const { worker, scheduler } = this.#options;
     if (what.type !== "notBegun") worker.window.served();
     else if (what.why === "late") worker.window.late(worker.count, scheduler.now());
-    if (what.type === "lasts") this.#options.owner.remoteLongRunning(this);
-    else if (what.type !== "heartbeat") this.#end(what, tookMs);
+    // Only leaders of earlier versions need that report.
+    if (what.type === "lasts") return;
+    if (what.type !== "heartbeat") this.#end(what, tookMs);
     else {
       this.#clock?.beat();
       this.#options.owner.remoteHeartbeat(this, what.details);

@@ -4,6 +4,7 @@
  */
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { LONG_RUNNING_MS } from "./long-attempts.ts";
 import type { Task } from "./task.ts";
 
 export interface SlowStepsOptions {
@@ -61,9 +62,9 @@ export class SlowSteps {
     this.#attempts[at] = last;
   }
 
-  /** Writes the latest heartbeats of the attempts, and returns promises of their commits. */
-  saveHeartbeats(): Promise<unknown>[] {
-    return this.#attempts.slice().flatMap((task) => task.saveHeartbeat?.() ?? []);
+  /** A copy, because a task may end while the caller iterates. */
+  get tasks(): Task[] {
+    return this.#attempts.slice();
   }
 
   stop(): void {
@@ -79,9 +80,8 @@ export class SlowSteps {
   #checkLongRunning(): void {
     this.#longRunningTimer = this.#scheduler.setTimeout(() => {
       this.#longRunningTimer = null;
-      // A copy, because a task may end during the call.
-      for (const task of this.#attempts.slice()) {
-        if (task.inFlightAt !== null) task.maybeLongRunning?.();
+      for (const task of this.tasks) {
+        if (task.inFlightAt !== null) task.maybeLongRunning?.(LONG_RUNNING_MS);
       }
       if (this.#attempts.length > 0) this.#checkLongRunning();
     }, CHECK_INTERVAL_MS);

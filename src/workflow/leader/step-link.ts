@@ -1,5 +1,9 @@
 /** The channel between a leader and the workers that run steps for it. */
 import type { Members } from "../../model/commands/members.ts";
+import {
+  decodeAssignmentsAnswer,
+  encodeAssignmentsAnswer,
+} from "../../model/commands/step-messages.ts";
 
 /** Request types: `steps` goes from a leader to a worker, `stepReports` the other way. */
 export type StepMethod = "steps" | "stepReports";
@@ -13,6 +17,18 @@ export type StepLinkAnswer =
   | { readonly type: "tooOld" }
   /** The request may have been handled, or may still be. */
   | { readonly type: "unclear" };
+
+/** Returns the answer to assignments as that of a worker which takes no more. */
+export function asDraining(answer: StepLinkAnswer): StepLinkAnswer {
+  if (answer.type !== "answered") return answer;
+  try {
+    const draining = { ...decodeAssignmentsAnswer(answer.payload), isDraining: true };
+    return { type: "answered", payload: encodeAssignmentsAnswer(draining) };
+  } catch {
+    // The leader reports a malformed answer.
+    return answer;
+  }
+}
 
 /** Carries messages about steps. */
 export interface StepLink {

@@ -13,7 +13,7 @@ import type { PendingOperation } from "../../machine/effects.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import type { Command, Outcome } from "../../model/commands/command.ts";
 import type { NotStartedReason } from "../../model/commands/step-messages.ts";
-import { errorOf, failureOf } from "../../model/failure.ts";
+import { errorOf, failureOf, isGivenUp } from "../../model/failure.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { Heartbeats } from "../attempt/heartbeats.ts";
 import {
@@ -29,9 +29,14 @@ import {
   StepRetries,
 } from "../attempt/step-retries.ts";
 import type { StepRun } from "../attempt/step-run.ts";
-import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
+import {
+  isEngineFailure,
+  isUncounted,
+  type Operation,
+  type StepWork,
+} from "../execution/operation.ts";
 import { type StepRemains, takeEvictedStep } from "./backlog.ts";
-import { outliveTerm, reattach, recordWorker, remoteAttempt } from "./long-attempts.ts";
+import { outliveTerm, reattach, remoteAttempt, workerRecord } from "./long-attempts.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import { RemoteAttempt, type RemoteAttemptEnd, type RemoteAttemptOwner } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -115,8 +120,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #hasStartedLate = false;
   /** Created on the first heartbeat; most steps have none. */
   #beats: Heartbeats | null = null;
-  /** Resolves when the heartbeat that was proposed last is committed, or never will be. */
-  #beatStored: Promise<unknown> | undefined = undefined;
+  /** Resolves when the last command of `#store` is committed, or never will be. */
+  #stored: Promise<unknown> | undefined = undefined;
   /** Created on the first failure. */
   #retries: StepRetries | null = null;
   /** Created when the step is stopped. */
@@ -136,8 +141,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     if (evicted !== null) evicted.placement.task = this;
     this.#hasRows = evicted?.note === "proposed";
     if (this.#hasRows) this.#start = "markedNotStarted";
-    else this.#start = hasStarted(this, slot.run.pending(operation.key)) === "no" ? "none" : "lost";
-    this.#lost = this.#start === "lost" ? "latest" : "none";
+    else if (hasStarted(this, slot.run.pending(operation.key)) !== "no") this.#start = "lost";
+    else this.#start = operation.wasGivenUp ? "givenUp" : "none";
+    this.#lost = this.#start === "lost" || this.#start === "givenUp" ? "latest" : "none";
   }
 
   get currentAttempt(): StepAttempt | RemoteAttempt | null {
@@ -191,7 +197,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { cancelledBy } = this.operation.scope;
     const attempt = this.#attempt;
     const expired = (): void => {
-      this.#giveUp(stop);
+      this.#stopWaiting(stop);
     };
     if (cancelledBy !== null && stop.limitWait(this.#work.settings.timeoutMs, expired)) {
       // A worker learns of the cancellation from its own log.
@@ -215,7 +221,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   markNotStarted(): void {
     const isFirstRecorded = this.#start === "recorded" && this.attempts === 1;
-    if (this.#state === "ready" && isFirstRecorded) this.#becomeWithdrawingStart();
+    // The next leader would count a first attempt whose start is recorded as interrupted.
+    if (this.#state === "ready" && isFirstRecorded) {
+      this.#start = "none";
+      this.attempts = 0;
+      this.#becomeWithdrawing(startWithdrawal(this));
+    }
     if (!this.#isBeforeAttempt || !this.#needsNote()) return;
     this.#start = "markedNotStarted";
     this.#hasRows = true;
@@ -232,14 +243,23 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return { key: this.operation.key, placement: this.placement, note };
   }
 
-  maybeLongRunning(): void {
-    if (!(this.#attempt instanceof StepAttempt)) return;
-    const elapsedMs = this.#elapsedMs.bind(this);
-    const known = { owner: this.#owner, work: this.#work, placement: this.placement, elapsedMs };
-    this.#attempt = outliveTerm(this, this.#attempt, known) ?? this.#attempt;
-    if (this.#attempt instanceof StepAttempt) return;
-    this.#hasRows = true;
-    this.#beats?.stop();
+  maybeLongRunning(afterMs: number): void {
+    const owner = this.#owner;
+    const attempt = this.#attempt;
+    if (attempt === null || !owner.hasMoreToReport) return;
+    if (attempt instanceof StepAttempt) {
+      if (attempt.tookMs < afterMs) return;
+      const elapsedMs = this.#elapsedMs.bind(this);
+      const known = { owner, work: this.#work, placement: this.placement, elapsedMs };
+      this.#attempt = outliveTerm(this, attempt, known) ?? attempt;
+      if (this.#attempt instanceof StepAttempt) return;
+      this.#beats?.stop();
+      this.#recordWorker(this.#attempt);
+    }
+    // The worker need not have answered: the step may be blocking its main thread.
+    else if (attempt.isMaybeThere && !attempt.isWorkerRecorded) {
+      if (owner.scheduler.now() - attempt.assignedAt >= afterMs) this.#recordWorker(attempt);
+    }
   }
 
   adopt(operation: Operation): void {
@@ -290,9 +310,14 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#beats?.last ?? this.#owner.recordOf(this)?.lastHeartbeat ?? null;
   }
 
-  saveHeartbeat(): Promise<unknown> | undefined {
+  save(): Promise<unknown> | undefined {
+    this.maybeLongRunning(0);
     if (this.#attempt instanceof StepAttempt) this.#beats?.flush();
-    return this.#beatStored;
+    return this.#stored;
+  }
+
+  giveUp(reason: Error): void {
+    if (this.#attempt instanceof StepAttempt) this.#attempt.giveUp(reason);
   }
 
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void {
@@ -301,19 +326,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#heartbeats().flush();
   }
 
-  remoteLongRunning(attempt: RemoteAttempt): void {
-    if (this.#attempt !== attempt || attempt.isWorkerRecorded || !this.#owner.hasMoreToReport)
-      return;
-    this.#hasRows = true;
-    recordWorker(this, this.#owner, attempt);
-  }
-
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void {
     if (this.#attempt !== attempt) return;
     this.#tookMs = tookMs;
-    const { number, isWorkerRecorded } = attempt;
+    const { number } = attempt;
     this.#attempt = null;
-    if (end.type === "notBegun" && !isWorkerRecorded) {
+    if (end.type === "notBegun") {
       this.#notStarted(attempt, end.why);
       return;
     }
@@ -410,7 +428,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   /** Ends a cancelled step that has been waited for long enough. */
-  #giveUp(stop: StepStop): void {
+  #stopWaiting(stop: StepStop): void {
     if (this.hasEnded) return;
     if (hasStarted(this, undefined, this) !== "no") this.#lost = "latest";
     const attempt = this.#attempt;
@@ -420,13 +438,31 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   /** The worker did not start the attempt: offer the same attempt again. */
-  #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
-    const { workers } = this.#owner;
-    if (this.placement !== null) workers.refused(this.placement, why);
+  #notStarted({ isStartRecorded, isWorkerRecorded }: RemoteAttempt, why: NotStartedReason): void {
+    if (this.placement !== null) this.#owner.workers.refused(this.placement, why);
+    this.#start = isStartRecorded || isWorkerRecorded ? "recorded" : "none";
+    if (this.#start === "none") this.attempts = 0;
+    // The next leader would take that worker's word that the attempt has not started, so no other gets it before the record is gone.
+    if (isWorkerRecorded) return this.#becomeWithdrawing(workerRecord(this, 0));
     this.#become("ready");
-    this.#start = isStartRecorded ? "recorded" : "none";
-    this.attempts = isStartRecorded ? number : 0;
     this.#startAgain();
+  }
+
+  #recordWorker(attempt: RemoteAttempt): void {
+    attempt.isWorkerRecorded = true;
+    this.#store(workerRecord(this, attempt.replicaId));
+  }
+
+  /** Proposes a command that the next leader needs, and that `save` waits for. */
+  #store(command: Command, owner: ProposalOwner = NO_OWNER): void {
+    this.#hasRows = true;
+    this.#stored = new Promise<void>((resolve) => {
+      const proposalSettled = (outcome: ProposalOutcome): void => {
+        owner.proposalSettled(outcome);
+        resolve();
+      };
+      this.#owner.propose(command, this, { proposalSettled });
+    });
   }
 
   /** Continues with nothing in flight. A drain must not end before the log shows that. */
@@ -450,10 +486,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#beats ??= new Heartbeats(this.#owner, (details) => {
       const { key } = this.operation;
       const command = { key, attempt: this.attempts, details, ...refOf(this.slot) };
-      this.#hasRows = true;
-      this.#beatStored = new Promise((proposalSettled) => {
-        this.#owner.propose({ type: "StepHeartbeat", ...command }, this, { proposalSettled });
-      });
+      this.#store({ type: "StepHeartbeat", ...command });
     });
     return this.#beats;
   }
@@ -470,18 +503,29 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   #retry({ attempt, error, failure, delayMs }: Retry, isExhausted = false): void {
-    if (this.#stop?.allows(attempt + 1, this.#lost) === false) return this.#fail(error, attempt);
+    const owner = this.#owner;
+    const hasResult = !isGivenUp(failure);
+    if (!hasResult) this.#lost = "latest";
+    if (this.#stop?.allows(attempt + 1, this.#lost) === false)
+      return hasResult
+        ? this.#fail(error, attempt)
+        : this.#becomeProposed(this.#stop.outcome(this.#lost));
     this.#become("retryDelay");
-    this.#hasRows = true;
-    const isUncounted = !this.#work.settings.isAtMostOnce && isEngineFailure(failure);
-    const report = { attempt, error, retryInMs: delayMs, isUncounted, isExhausted };
-    this.#owner.failures.attemptFailed(this, report);
+    const { isAtMostOnce } = this.#work.settings;
+    const report = { attempt, error, retryInMs: delayMs, isExhausted };
+    if (hasResult)
+      owner.failures.attemptFailed(this, {
+        ...report,
+        isUncounted: !isAtMostOnce && isEngineFailure(failure),
+      });
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
     const call = this.operation.facts;
     const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat, call };
     const ref = { ...refOf(this.slot), key: this.operation.key };
-    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#owner) };
-    this.#owner.propose({ type: "StepAttemptFailed", ...command }, this, this);
+    const isKnown = owner.knownLevel >= LEVELS.uncountedAttempts;
+    const uncounted = (isKnown && !isAtMostOnce && isUncounted(failure)) || undefined;
+    const command = { ...ref, ...failed, uncounted, tookMs: reportedDuration(this.#tookMs, owner) };
+    this.#store({ type: "StepAttemptFailed", ...command }, this);
   }
 
   #fail(cause: unknown, attempts: number): void {
@@ -531,19 +575,17 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     recordAttemptStart(this, this.#owner, { attempt, interrupted, settled });
   }
 
-  /** Removes the record of a first attempt that has not started. The next leader would count it as interrupted. */
-  #becomeWithdrawingStart(): void {
+  /** Withdraws a record of an attempt that has not started. */
+  #becomeWithdrawing(withdrawal: Command): void {
     this.#become("recordingStart");
-    this.#start = "none";
-    this.attempts = 0;
-    this.#proposeNote(startWithdrawal(this), (outcome) => {
+    this.#proposeNote(withdrawal, (outcome) => {
       if (outcome.type !== "committed" || this.hasEnded) return this.proposalSettled(outcome);
       this.#become("ready");
       this.#startAgain();
     });
   }
 
-  #becomeRunning(number: number, isWorkerRecorded = false): void {
+  #becomeRunning(number: number, isContinued = false): void {
     const isStartRecorded = this.#start === "recorded";
     this.#become("running");
     this.#start = "started";
@@ -556,7 +598,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const worker = this.placement?.remoteWorker ?? null;
     if (worker !== null) {
       const elapsedMs = this.#elapsedMs.bind(this);
-      const options = { owner, work, number, isStartRecorded, isWorkerRecorded, elapsedMs };
+      const options = { owner, work, number, isStartRecorded, isContinued, elapsedMs };
       this.#attempt = remoteAttempt(this, options, worker);
       return;
     }

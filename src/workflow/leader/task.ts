@@ -77,10 +77,12 @@ export interface Task {
    * an attempt that never ran.
    */
   markNotStarted(): void;
-  /** Called periodically, so that a long-running attempt can outlive this term. Only steps have it. */
-  maybeLongRunning?(): void;
-  /** Writes the latest heartbeat of a step. The promise resolves when it is committed. Only steps have it. */
-  saveHeartbeat?(): Promise<unknown> | undefined;
+  /** Lets an attempt that is at least this old outlive this term. Called periodically. Only steps have it. */
+  maybeLongRunning?(afterMs: number): void;
+  /** Writes what the next leader needs to continue the attempt: its worker and its heartbeat. Resolves at the commit. Only steps have it. */
+  save?(): Promise<unknown> | undefined;
+  /** Aborts an attempt that the leader runs itself, and records that. Only steps have it. */
+  giveUp?(reason: Error): void;
   /** Adopts the same operation as recreated by another executor. */
   adopt(operation: Operation): void;
   /** Called when its step is stopped, or cancelled after that: see {@link Operation.stoppedBy}. Only steps have it. */

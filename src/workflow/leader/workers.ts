@@ -280,8 +280,11 @@ export class Workers {
     if (typeof runOn !== "string") {
       const isAble = (worker: StepWorker): boolean =>
         worker.hasLabel(runOn.label) && refusedBy?.get(worker) !== "unable";
-      const open = [...this.#others.values()].filter(({ isOpen }) => isOpen);
-      if (![this.#local, ...open].some(isAble)) return "label";
+      const others = [...this.#others.values()];
+      const open = others.filter(({ isOpen }) => isOpen);
+      // A worker that is busy computing has not told this leader its labels yet.
+      if (![this.#local, ...open].some(isAble) && !others.some(({ isUnknown }) => isUnknown))
+        return "label";
     }
     return this.#queues.hasCapacity(queues, this.#options.scheduler.now()) ? "worker" : "queue";
   }
@@ -453,7 +456,8 @@ export class Workers {
     if (oldest === undefined || typeof oldest.runOn === "string") return;
     const { runOn, task } = oldest;
     const workers = [this.#local, ...this.#others.values()];
-    if (workers.some((worker) => worker.hasLabel(runOn.label))) {
+    const isOpen = [...this.#others.values()].some(({ isUnknown }) => isUnknown);
+    if (isOpen || workers.some((worker) => worker.hasLabel(runOn.label))) {
       waiting.hopelessSince = null;
       return;
     }

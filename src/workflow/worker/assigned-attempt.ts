@@ -193,6 +193,11 @@ export class AssignedAttempt implements AttemptOwner {
     this.#attempt?.step.signalAbort(reason);
   }
 
+  /** See {@link StepAttempt.giveUp}. */
+  giveUp(reason: Error): void {
+    this.#attempt?.giveUp(reason);
+  }
+
   /** Aborts the attempt and reports to the leader that no result will come. */
   release(reason: Error): void {
     if (this.hasEnded) return;
@@ -224,7 +229,7 @@ export class AssignedAttempt implements AttemptOwner {
     else if (details !== null) this.#options.report(this, { type: "heartbeat", details }, 0);
   }
 
-  /** Notifies the leader, once, if the attempt has become long-running. */
+  /** Notifies the leader, once, if the attempt has become long-running. Leaders of earlier versions record its worker only then. */
   maybeLongRunning(): void {
     const now = this.#options.dependencies.scheduler.now();
     if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LONG_RUNNING_MS)

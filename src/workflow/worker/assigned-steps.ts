@@ -155,8 +155,9 @@ export class AssignedSteps {
     }
     for (const attempt of this.#attempts) {
       if (attempt.leader.term >= term || attempt.hasStarted) continue;
-      this.#attempts.forget(attempt);
-      attempt.abortObsolete(this.#deposed);
+      // The new leader may ask for it, if the log says that it runs here.
+      attempt.refuse("late");
+      attempt.obsoleteSince = scheduler.now();
     }
   }
 
@@ -230,6 +231,11 @@ export class AssignedSteps {
   async saveHeartbeats(): Promise<void> {
     for (const attempt of this.#attempts) attempt.saveHeartbeat();
     await this.#reporter?.flushed();
+  }
+
+  /** Aborts the attempts in flight, and reports that as their end. */
+  giveUp(reason: Error): void {
+    for (const attempt of this.#attempts) attempt.giveUp(reason);
   }
 
   /** Undoes one `drain`. */
