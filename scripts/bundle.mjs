@@ -41,6 +41,14 @@ const SHARED =
 const COPIED = ["src/runtime/watch/turn-watch-worker.mjs", "src/util/import-module.cjs"];
 const IMPORT_MODULE = /[\\/]import-module\.cjs$/;
 
+/** A shared file exports getters, and each step would call dozens of them. No export of the source is reassigned (a lint rule). */
+const PLAIN_EXPORTS = "module.exports = { ...exports };";
+const FOOTERS = {
+  calls: PLAIN_EXPORTS,
+  thread: PLAIN_EXPORTS,
+  eslint: "configs.recommended.plugins.raftwork = exports;",
+};
+
 function installed(root) {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const names = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
@@ -92,10 +100,7 @@ export async function bundle(root) {
         ],
       },
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
-      // A shared file exports getters, and each step would call dozens of them. No export of the
-      // source is reassigned (a lint rule), so the values can stand in for them.
-      footer: ({ name }) =>
-        name === "calls" || name === "thread" ? "module.exports = { ...exports };" : "",
+      footer: ({ name }) => FOOTERS[name] ?? "",
       // Packages are loaded by require(), because Jest has no import() in CommonJS.
       dynamicImportInCjs: false,
       paths: (id) => (IMPORT_MODULE.test(id) ? "./import-module.cjs" : id),

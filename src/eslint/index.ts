@@ -1,11 +1,15 @@
 /** `raftwork/eslint`: lint rules for workflow functions. The module is a plugin for ESLint's flat config and for oxlint. */
 import { NON_DETERMINISTIC_CALLS } from "../util/non-deterministic-calls.ts";
+import { ownVersion } from "../util/own-version.ts";
 import type { Node, Source } from "./syntax.ts";
 import { child, contextMethod, declarationOf, nameOf, pathOf, placeOf, usesOf } from "./syntax.ts";
 
 /** A rule, as ESLint and oxlint load it. */
 export interface LintRule {
-  readonly meta: { readonly type: "problem" };
+  readonly meta: {
+    readonly type: "problem";
+    readonly docs: { readonly description: string; readonly recommended: true };
+  };
   create(context: unknown): Record<string, (node: unknown) => void>;
 }
 
@@ -18,11 +22,12 @@ const ID_PACKAGES = /^(uuid\.v[1467]|nanoid\.nanoid|ulid\.ulid)$/;
 
 /** Builds a rule that reports each node of these types for which `check` returns a message. */
 function rule(
+  description: string,
   check: (source: Source, node: Node) => string | undefined,
   ...types: string[]
 ): LintRule {
   return {
-    meta: { type: "problem" },
+    meta: { type: "problem", docs: { description, recommended: true } },
     create(context) {
       const linter = context as { sourceCode: Source; report(problem: object): void };
       const visit = (node: unknown): void => {
@@ -43,15 +48,30 @@ function rootsOf(target: Node | null | undefined): Node[] {
   return rootsOf(child(target, "object") ?? child(target, "left") ?? child(target, "argument"));
 }
 
-/** Returns the object that a call adds to. Clients have `set` and `add` too, so those count only for a `Map` or a `Set`. */
+/** Returns what a variable, or a property of one, was set to or annotated with where it is declared. */
+function originOf(source: Source, node: Node | undefined): Node | undefined {
+  if (node?.type === "MemberExpression") {
+    const { properties = [] } = originOf(source, child(node, "object")) ?? {};
+    return child(
+      properties.find((one) => nameOf(one) === nameOf(node)),
+      "value",
+    );
+  }
+  const declaration = declarationOf(source, node);
+  const type = child(child(declaration, "typeAnnotation"), "typeAnnotation");
+  const isDeclared = child(declaration?.parent, "id") === declaration;
+  return type?.type === "TSArrayType" || !isDeclared ? type : child(declaration?.parent, "init");
+}
+
+/** Returns the object that a call adds to. Clients have `push`, `set` and `add` too, so those count only for a known collection. */
 function collectionOf(source: Source, call: Node): Node | undefined {
   const callee = child(call, "callee");
-  const object = child(callee, "object");
   if (pathOf(source, callee) === "Object.assign") return call.arguments?.[0];
-  if (/^(push|unshift)$/.test(nameOf(callee))) return object;
-  if (!/^(set|add)$/.test(nameOf(callee))) return undefined;
-  const init = child(declarationOf(source, object)?.parent, "init");
-  return /^(Map|Set)$/.test(nameOf(child(init, "callee"))) ? object : undefined;
+  if (!/^(push|unshift|set|add)$/.test(nameOf(callee))) return undefined;
+  const object = child(callee, "object");
+  const origin = originOf(source, object);
+  const isArray = /^(ArrayExpression|TSArrayType)$/.test(origin?.type ?? "");
+  return isArray || /^(Array|Map|Set)$/.test(nameOf(child(origin, "callee"))) ? object : undefined;
 }
 
 function outerAssignment(source: Source, node: Node): string | undefined {
@@ -102,15 +122,37 @@ function nonDeterministicCall(source: Source, call: Node): string | undefined {
   return `Every replay calls \`${path}\` again. Use ${advice}.`;
 }
 
-/** Name of the plugin, and prefix of its rules. */
-export const meta: { readonly name: string } = { name: "raftwork" };
+/** Name of the plugin, which is the prefix of its rules, and the version by which ESLint's cache knows it. */
+export const meta: { readonly name: string; readonly version: string } = {
+  name: "raftwork",
+  version: ownVersion(),
+};
 
 /** The rules by name. */
 export const rules: Readonly<Record<string, LintRule>> = {
-  "no-outer-assignment": rule(outerAssignment, "AssignmentExpression", "UpdateExpression", CALL),
-  "no-context-in-step": rule(contextInStep, CALL),
-  "no-floating-call": rule(floatingCall, CALL),
-  "no-non-deterministic-call": rule(nonDeterministicCall, CALL, "NewExpression"),
+  "no-outer-assignment": rule(
+    "Disallow changing a variable of the workflow function inside a step",
+    outerAssignment,
+    "AssignmentExpression",
+    "UpdateExpression",
+    CALL,
+  ),
+  "no-context-in-step": rule(
+    "Disallow calls on the workflow context inside a step",
+    contextInStep,
+    CALL,
+  ),
+  "no-floating-call": rule(
+    "Require that the promise of a context call is awaited, returned or kept",
+    floatingCall,
+    CALL,
+  ),
+  "no-non-deterministic-call": rule(
+    "Disallow clocks, random numbers, timers and fetch in a workflow function",
+    nonDeterministicCall,
+    CALL,
+    "NewExpression",
+  ),
 };
 
 /** `recommended` is an entry of ESLint's flat config that makes all rules errors. */
@@ -118,7 +160,8 @@ export const configs: {
   readonly recommended: { plugins: { raftwork: object }; rules: Record<string, "error"> };
 } = {
   recommended: {
-    plugins: { raftwork: { rules } },
+    // The build puts the module itself here: ESLint refuses two different objects for one plugin.
+    plugins: { raftwork: { meta, rules } },
     rules: Object.fromEntries(Object.keys(rules).map((name) => [`raftwork/${name}`, "error"])),
   },
 };

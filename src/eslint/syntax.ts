@@ -42,13 +42,17 @@ export type Place = "workflow" | "step" | "other";
 const FUNCTION = /^(ArrowFunctionExpression|Function(Expression|Declaration))$/;
 const WRAPPER = /^(Chain|TS(As|Satisfies|NonNull))Expression$/;
 const CONTEXT_TYPE = /^((Typed)?WorkflowContext|GraphFlowContext|ContextOf)$/;
-const DEFINES = /^(define|register)Workflow$/;
+/** Position of the workflow function among the arguments of these calls. */
+const DEFINES = new Map([
+  ["defineWorkflow", 1],
+  ["registerWorkflow", 2],
+]);
 /** Context methods whose functions get a context, and those whose functions run as steps. */
 const NESTS = /^(scope|map|saga|onSignal|onUpdate)$/;
 const STEPS = /^(step|replicatedVar|addCompensation)$/;
 /** Callees that run a function at once. */
 const INLINE =
-  /^(Promise|condition|from|map|flatMap|forEach|filter|find|some|every|reduce|sort|toSorted)$/;
+  /^(Promise|condition|from|map|flatMap|forEach|filter|find|some|every|reduce|sort|toSorted|findIndex|findLast|groupBy|replace|replaceAll)$/;
 
 /** Returns a child of a node, without the casts around it. */
 export function child(node: Node | null | undefined, field: Child): Node | undefined {
@@ -90,26 +94,48 @@ export function contextMethod(source: Source, call: Node | null | undefined): st
   if (parameter === undefined) return "";
   const fn = parameter.parent;
   const isContext =
-    hasContextType(parameter) || (fn?.params?.[0] === parameter && getsContext(source, fn));
+    hasContextType(source, parameter) || (fn?.params?.[0] === parameter && getsContext(source, fn));
   return isContext ? nameOf(callee) : "";
 }
 
-function hasContextType(parameter: Node): boolean {
+/** False if a name starts at an import from another package, or at a declaration in this file. Other products use the same names. */
+function mayBeOurs(source: Source, name: Node | undefined): boolean {
+  const root = child(name, "object") ?? child(name, "left") ?? name;
+  const declaration = declarationOf(source, root);
+  const [module = ""] = pathOf(source, root).split(".");
+  if (declaration === undefined || module === "raftwork") return true;
+  // A relative path or an alias may export Raftwork again, and any variable may hold a runtime.
+  return !/^@?\w/.test(module) && (root !== name || pathOf(source, root) !== "");
+}
+
+function hasContextType(source: Source, parameter: Node): boolean {
   const type = child(child(parameter, "typeAnnotation"), "typeAnnotation");
   return (type?.types ?? [type]).some((one) => {
     const name = child(one, "typeName");
-    return CONTEXT_TYPE.test(nameOf(child(name, "right") ?? name));
+    return CONTEXT_TYPE.test(nameOf(child(name, "right") ?? name)) && mayBeOurs(source, name);
   });
 }
 
-/** Returns the nodes that receive a function: its parent, or the parents of the references to its name. */
-function receiversOf(source: Source, fn: Node): Node[] {
-  const named = fn.type === "FunctionDeclaration" ? fn : fn.parent;
+/** Returns the places where a value is used: itself, or the references to its name. A call of it is no such use. */
+function usesOfValue(source: Source, value: Node): Node[] {
+  let outer = value;
+  while (outer.parent && WRAPPER.test(outer.parent.type)) outer = outer.parent;
+  const named = value.type === "FunctionDeclaration" ? value : outer.parent;
   const id = /^(FunctionDeclaration|VariableDeclarator)$/.test(named?.type ?? "")
     ? child(named, "id")
     : undefined;
-  const uses = variableOf(source, id)?.references.map(({ identifier }) => identifier) ?? [fn];
-  return uses.flatMap((use) => (child(use.parent, "callee") === use ? [] : (use.parent ?? [])));
+  const uses = variableOf(source, id)?.references.map(({ identifier }) => identifier) ?? [outer];
+  return uses.filter((use) => use !== id && child(use.parent, "callee") !== use);
+}
+
+/** Whether a value is, under these keys from the inside out, in the options of `defineGraph`. "" stands for any key. */
+function isInGraph(source: Source, value: Node, [key, ...outer]: readonly string[]): boolean {
+  return usesOfValue(source, value).some(({ parent }) => {
+    const callee = child(parent, "callee");
+    if (key === undefined) return nameOf(callee) === "defineGraph" && mayBeOurs(source, callee);
+    const isKey = parent?.type === "Property" && (key === "" || nameOf(parent) === key);
+    return isKey && isInGraph(source, parent.parent as Node, outer);
+  });
 }
 
 /** Functions that are being examined. One may be passed to a call inside itself. */
@@ -119,23 +145,37 @@ const visiting = new Set<Node>();
 function getsContext(source: Source, fn: Node): boolean {
   if (visiting.has(fn)) return false;
   visiting.add(fn);
-  const gets = receiversOf(source, fn).some((receiver) => {
-    const key = receiver.type === "Property" ? nameOf(receiver) : "";
-    const call = key === "handle" ? receiver.parent?.parent : receiver;
-    if (key === "flow" || DEFINES.test(nameOf(child(call, "callee")))) return true;
-    return NESTS.test(nameOf(child(call, "callee"))) && contextMethod(source, call) !== "";
-  });
+  const gets =
+    isInGraph(source, fn, ["flow", "", "nodes"]) ||
+    usesOfValue(source, fn).some((use) => {
+      const { parent } = use;
+      const call =
+        parent?.type === "Property" && nameOf(parent) === "handle" ? parent.parent?.parent : parent;
+      const callee = child(call, "callee");
+      const position = DEFINES.get(nameOf(callee));
+      if (position !== undefined)
+        return call?.arguments?.[position] === use && mayBeOurs(source, callee);
+      return NESTS.test(nameOf(callee)) && contextMethod(source, call) !== "";
+    });
   visiting.delete(fn);
   return gets;
 }
 
-/** Whether a function is passed to a step: itself, in the options, or through a wrapper such as a transaction. */
+/** Whether a function is passed to a step: itself, in the options, or through one wrapper such as a transaction. */
 function isStep(source: Source, fn: Node): boolean {
-  return receiversOf(source, fn).some((receiver) => {
-    let node: Node | null = receiver;
-    for (let from = fn; node !== null && !FUNCTION.test(node.type); from = node, node = node.parent)
-      if (STEPS.test(contextMethod(source, node))) return node.arguments?.[0] !== from;
-    return false;
+  return usesOfValue(source, fn).some((use) => {
+    const callee = child(use.parent, "callee");
+    const isWrapped = callee !== undefined && contextMethod(source, use.parent) === "";
+    if (isWrapped && INLINE.test(nameOf(callee))) return false;
+    let argument = isWrapped ? (use.parent as Node) : use;
+    while (/^(Property|ObjectExpression|TS.*)$/.test(argument.parent?.type ?? ""))
+      argument = argument.parent as Node;
+    const method = contextMethod(source, argument.parent);
+    // The result of a call may be a variable's initial value, or a step's name.
+    return (
+      STEPS.test(method) &&
+      !(isWrapped && (method === "replicatedVar" || argument.parent?.arguments?.[0] === argument))
+    );
   });
 }
 
@@ -143,7 +183,8 @@ function isStep(source: Source, fn: Node): boolean {
 export function placeOf(source: Source, node: Node, isDirect = false): Place {
   for (let fn = node.parent; fn !== null; fn = fn.parent ?? null) {
     if (!FUNCTION.test(fn.type)) continue;
-    if (fn.params?.some(hasContextType) === true || getsContext(source, fn)) return "workflow";
+    if (fn.params?.some((one) => hasContextType(source, one)) === true || getsContext(source, fn))
+      return "workflow";
     if (isStep(source, fn)) return "step";
     const callee = child(fn.parent, "callee");
     if (isDirect && callee !== fn && !INLINE.test(nameOf(callee))) break;

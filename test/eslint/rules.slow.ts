@@ -2,11 +2,14 @@
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
+import { createRequire } from "node:module";
 import { basename, join } from "node:path";
-import { ESLint } from "eslint";
+import { ESLint, type Linter } from "eslint";
+import { defineConfig } from "eslint/config";
 import { describe, expect, test } from "vitest";
 import { examplesOf, programsOf, root } from "../examples/programs.ts";
 import { temporaryDirectory } from "../support/directories.ts";
+import { fullTest } from "../support/suite.ts";
 
 /** Returns the findings in a folder as `file:line rule`. */
 type Lint = (folder: string) => Promise<string[]>;
@@ -81,5 +84,44 @@ describe.each([
     for (const { name, code } of programs)
       await writeFile(join(folder, `${name.replace(/\W/g, "-")}.ts`), code);
     expect([...(await lint(folder)), ...(await lint(join(root, "examples")))]).toEqual([]);
+  });
+});
+
+describe("the plugin in ESLint", () => {
+  const raftwork = createRequire(import.meta.url)(join(root, "lib/eslint.js"));
+  const plugins = { raftwork };
+  const lintWith = (overrideConfig: Linter.Config[]): ESLint =>
+    new ESLint({ cwd: root, overrideConfigFile: true, overrideConfig, allowInlineConfig: false });
+
+  test.each([
+    {
+      form: "extends",
+      config: () => defineConfig([{ plugins, extends: ["raftwork/recommended"] }]),
+    },
+    {
+      form: "an override",
+      config: () => [
+        raftwork.configs.recommended,
+        { plugins, rules: { "raftwork/no-floating-call": "warn" } },
+      ],
+    },
+  ])("is configured with $form", async ({ config }) => {
+    const [result] = await lintWith(config()).lintText("defineWorkflow({}, () => Date.now());");
+    expect(result?.messages).toMatchObject([{ ruleId: "raftwork/no-non-deterministic-call" }]);
+  });
+
+  test("has the package's version, and describes each rule", () => {
+    const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+    expect(raftwork.meta).toEqual({ name: "raftwork", version });
+    for (const rule of Object.values(raftwork.rules))
+      expect(rule).toHaveProperty("meta.docs.description", expect.any(String));
+  });
+
+  fullTest("reports nothing in large packages that do not use Raftwork", async () => {
+    const linter = lintWith([{ ignores: ["!**/node_modules/"] }, raftwork.configs.recommended]);
+    const packages = ["ai/dist", "@grpc/grpc-js/build", "eslint/lib", "vitest/dist", "zod"];
+    const results = await linter.lintFiles(packages.map((name) => `node_modules/${name}/**/*.js`));
+    expect(results.length).toBeGreaterThan(1000);
+    expect(results.flatMap(({ messages }) => messages)).toEqual([]);
   });
 });
