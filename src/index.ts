@@ -262,6 +262,7 @@ export {
 /** A broken invariant: a bug in Raftwork, never an operating error. */
 export { InvariantError } from "./util/assert.ts";
 /** Milliseconds, or a number with a unit. */
+export { unguarded } from "./util/async-context.ts";
 export type { ByteSize } from "./util/byte-text.ts";
 export type { Duration } from "./util/duration.ts";
 /** The logger interface of a runtime. */

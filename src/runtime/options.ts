@@ -112,7 +112,7 @@ export interface RuntimeOptions {
   verifyDeterminism?: "always" | "sampled" | "off" | undefined;
   /**
    * What to do when a workflow function calls a clock, a random number generator, a timer or `fetch`: log a warning for each call site,
-   * block the run on this node, or not look for such calls.
+   * block the run on this node, or not look for such calls. Only "error" finds `new Date()`, for which it replaces the class `Date`.
    * @defaultValue "warn" if `verifyDeterminism` is "always", otherwise "off"
    */
   nonDeterministicCall?: "warn" | "error" | "off" | undefined;

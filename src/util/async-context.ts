@@ -48,7 +48,15 @@ export function detached<T>(fn: (argument: unknown) => T, argument?: unknown): T
   }
 }
 
-/** Calls application code that may run in a turn and is not workflow code, such as a logger or a schema. The call guard ignores it. */
+/**
+ * Calls `fn` where neither the guard nor the lint rule reports its clocks, random numbers and timers. Use it in a workflow function for a
+ * library whose result does not depend on them, such as a parser of dates that also reads the clock. Every replay calls `fn` again.
+ *
+ * @example
+ * ```ts
+ * const due = unguarded(() => Date.parse("2030-01-31"));
+ * ```
+ */
 export function unguarded<T>(fn: () => T): T {
   const { isWorkflowCode } = position;
   position.isWorkflowCode = false;

@@ -11,6 +11,7 @@ import {
   defineGraph,
   defineWorkflow,
   registerType,
+  unguarded,
   type WorkflowContext,
   WorkflowRuntime,
 } from "raftwork";
@@ -73,7 +74,6 @@ function expectGlobals(before: unknown[]): void {
 describe("reported", () => {
   test.each<[string, string, () => unknown]>([
     ["Date.now()", "ctx.now()", () => Date.now()],
-    ["new Date()", "new Date(ctx.now())", () => new Date()],
     ["performance.now()", "ctx.now()", () => performance.now()],
     ["process.hrtime()", "ctx.now()", () => process.hrtime()],
     ["process.hrtime.bigint()", "ctx.now()", () => process.hrtime.bigint()],
@@ -123,7 +123,7 @@ describe("reported", () => {
     });
     const body: Body = async (ctx) => {
       await ctx.step("date", () => new Date(0));
-      void new Date();
+      void performance.now();
       await ctx.map("items", [1], async () => Math.random());
       let isSignalled = false;
       ctx.onSignal("go", () => {
@@ -136,7 +136,7 @@ describe("reported", () => {
     const { warnings } = await run(body, { workflows: [graph] });
     const calls = warnings.map((text) => /calls (.*) at/.exec(text)?.[1]);
     const random = "Math.random()";
-    expect(calls).toEqual(["new Date()", random, random, "Date.now()", random]);
+    expect(calls).toEqual(["performance.now()", random, random, "Date.now()", random]);
   });
 
   test("a test runtime or cluster without a logger prints a call site once", async () => {
@@ -185,6 +185,18 @@ describe("not reported", () => {
     expect(warnings).toEqual([]);
   });
 
+  test("what is called in unguarded, also after an await in it", async () => {
+    const body: Body = async () => {
+      await unguarded(async () => [new Date(), await Promise.resolve(), Math.random()]);
+      return unguarded(() => Date.now()) > 0;
+    };
+    expect(await run(body, { nonDeterministicCall: "error" })).toEqual({
+      result: true,
+      warnings: [],
+    });
+    expect((await run(() => unguarded(() => 1) + Math.random())).warnings).toHaveLength(1);
+  });
+
   test("application code that the function wakes, or that runs between the halves of a turn", async () => {
     const reached = deferred();
     const woken = reached.promise.then(() => Date.now());
@@ -225,6 +237,7 @@ describe('nonDeterministicCall: "error"', () => {
   test.each<[string, Body]>([
     ["before its next step", (ctx) => ctx.step(crypto.randomUUID(), () => {})],
     ["instead of completing it", () => Math.random()],
+    ["at new Date()", () => new Date()],
     [
       "although the function catches every error",
       async (ctx) => {
@@ -253,30 +266,69 @@ describe('nonDeterministicCall: "error"', () => {
 });
 
 describe("the application sees no difference", () => {
-  test("in values, mocks and the identity of Date", async () => {
-    const Loaded = Date;
-    class Day extends Date {}
-    const random = vi.spyOn(Math, "random").mockReturnValue(0.25);
-    const checks = [
-      () => Math.random() === 0.25 && vi.isMockFunction(Math.random),
-      () => new Date(0).constructor === Date,
-      () => new Date(0).constructor === Loaded,
-      () => new Date(0) instanceof Date && new Day(0) instanceof Day && Date.UTC(1970) === 0,
-      () => inspect(new Date(0)) === "1970-01-01T00:00:00.000Z",
-      () => Object.assign(new Date(0), { constructor: Day }).constructor === Day,
-      () => promisify(setTimeout).name === "setTimeout",
-    ];
-    const before = globals();
-    const { result } = await run(async (ctx) => {
-      const results: boolean[] = [];
-      for (const check of checks) results.push(await ctx.sleep("1s").then(check));
-      await ctx.step("look", () => expectGlobals(before), { retry: { maximumAttempts: 1 } });
-      return results;
-    });
-    expect(result).toEqual(checks.map(() => true));
-    expectGlobals(before);
-    expect(Math.random).toBe(random);
+  test("in classes and prototypes", async () => {
+    const prototypes = (): unknown[] =>
+      [Date, performance, crypto].flatMap((one) =>
+        Object.values(
+          Object.getOwnPropertyDescriptors(
+            one === Date ? Date.prototype : Object.getPrototypeOf(one),
+          ),
+        ).flatMap((member): unknown[] => Object.values(member)),
+      );
+    const [Loaded, before] = [Date, prototypes()];
+    const { result } = await run(() => [
+      Loaded === Date,
+      new Map([[Loaded, "date"]]).get(Date),
+      prototypes().every((member, at) => member === before[at]),
+    ]);
+    expect(result).toEqual([true, "date", true]);
   });
+
+  test.each(["warn", "error"] as const)(
+    "in dates that are stored under fake timers (%s)",
+    async (mode) => {
+      for (const fake of [() => vi.useFakeTimers({ now: 5000 }), () => vi.setSystemTime(5000)]) {
+        fake();
+        const body: Body = async (ctx) => (await ctx.replicatedVar("since", new Date(7))).value;
+        const { result } = await run(async (ctx) => [await body(ctx), new Date(8)], {
+          nonDeterministicCall: mode,
+        });
+        expect((result as Date[]).map(Number)).toEqual([7, 8]);
+        vi.useRealTimers();
+      }
+    },
+  );
+
+  test.each(["warn", "error"] as const)(
+    "in values, mocks and the constructor of dates (%s)",
+    async (mode) => {
+      const Loaded = Date;
+      class Day extends Date {}
+      const random = vi.spyOn(Math, "random").mockReturnValue(0.25);
+      const checks = [
+        () => unguarded(Math.random) === 0.25 && vi.isMockFunction(Math.random),
+        () => new Date(0).constructor === Date,
+        () => new Date(0).constructor === Loaded,
+        () => new Date(0) instanceof Date && new Day(0) instanceof Day && Date.UTC(1970) === 0,
+        () => inspect(new Date(0)) === "1970-01-01T00:00:00.000Z",
+        () => Object.assign(new Date(0), { constructor: Day }).constructor === Day,
+        () => promisify(setTimeout).name === "setTimeout",
+      ];
+      const before = globals();
+      const { result } = await run(
+        async (ctx) => {
+          const results: boolean[] = [];
+          for (const check of checks) results.push(await ctx.sleep("1s").then(check));
+          await ctx.step("look", () => expectGlobals(before), { retry: { maximumAttempts: 1 } });
+          return results;
+        },
+        { nonDeterministicCall: mode },
+      );
+      expect(result).toEqual(checks.map(() => true));
+      expectGlobals(before);
+      expect(Math.random).toBe(random);
+    },
+  );
 
   test.each([
     ["fake", "open", "real", "close"],
@@ -295,7 +347,7 @@ describe("the application sees no difference", () => {
       if (action === "close") await runtime?.close();
       if (at === 1) expect(await runtime?.runWorkflow(workflow)).toEqual([5000, 5000]);
     }
-    expect(warnings).toHaveLength(2);
+    expect(warnings).toHaveLength(1);
     expectGlobals(before);
   });
 

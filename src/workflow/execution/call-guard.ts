@@ -11,7 +11,7 @@ import { position, unguarded } from "../../util/async-context.ts";
 import { type Logger, silentLogger } from "../../util/logger.ts";
 import { NON_DETERMINISTIC_CALLS } from "../../util/non-deterministic-calls.ts";
 import type { RunExecutor } from "./executor.ts";
-import { type CallWatcher, watchGlobals } from "./global-watch.ts";
+import { type CallWatcher, watchCrypto, watchGlobals } from "./global-watch.ts";
 import { captureCallSite, locationsOf } from "./run-inspector.ts";
 
 /** Calls of one function that are examined in a turn. Each costs a stack, and a loop may make millions. */
@@ -34,6 +34,8 @@ const PROMISE_HOOKS: v8.HookCallbacks = {
   after: () => (position.isWorkflowCode = false),
 };
 let ownFolder: string | undefined;
+/** True once the AI SDK has made a call from its own package. */
+let hasSeenSdk = false;
 
 /** Guards the turns of one node. */
 export class CallGuard {
@@ -49,6 +51,7 @@ export class CallGuard {
     this.#blocks = mode === "error";
     this.#logger = logger;
     this.#warned = logger === silentLogger ? printed : new Set();
+    watchCrypto();
   }
 
   /** Watches the code that runs next, until its microtasks have drained or `stop` is called. */
@@ -64,7 +67,7 @@ export class CallGuard {
     this.#end = end;
     // A tick that a microtask schedules runs after all microtasks. On virtual time, other macrotasks may come before `stop`.
     void Promise.resolve(end).then(nextTick);
-    const unwatch = watchGlobals(this.#watcher(executor));
+    const unwatch = watchGlobals(this.#watcher(executor), this.#blocks);
     const unhook = hookPromises();
     position.isWorkflowCode = true;
   }
@@ -92,6 +95,8 @@ export class CallGuard {
     site: { readonly stack?: string | undefined },
   ): void {
     const caller = callerOf(locationsOf(site));
+    // In a bundle, the calls of the AI SDK look like the application's.
+    if (executor.hasAgents === true && !hasSeenSdk) return;
     if (caller === null || this.#errors.has(executor) || this.#warned.has(caller.location)) return;
     const { location, through } = caller;
     const { workflowId, runNumber, workflowName } = executor.run;
@@ -122,6 +127,7 @@ function callerOf(locations: readonly string[]): { location: string; through: st
     if (location.includes(ownFolder) || /^(node|ext):/.test(location)) return null;
     const name = PACKAGE.exec(location)?.[1];
     if (name === undefined) return { location, through };
+    hasSeenSdk ||= AI_SDK.test(name);
     if (AI_SDK.test(name)) return null;
     through = ` through ${name}`;
   }

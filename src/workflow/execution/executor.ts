@@ -105,6 +105,8 @@ export class RunExecutor implements TurnTaker {
   declare retriedKeys?: RetriedKeys;
   /** Like `isPaused`, but it depends on the consumed events alone, so a replay may use it. Set on first use. */
   declare isInPause?: boolean;
+  /** Set when the function calls `durable`. */
+  declare hasAgents?: true;
   /** Null until the function, a handler or a saga throws. */
   throws: OpenThrows | null = null;
   /** Waits that may never have been awaited; null if there are none. */

@@ -3,11 +3,14 @@
  *
  * Globals are wrapped for one turn, around whatever is there, so fake timers and agents find the originals. The functions of
  * `node:crypto` stay wrapped: names that were imported from it change only with `syncBuiltinESMExports`.
+ *
+ * Invariant: no class is replaced and no prototype is changed, unless the caller asks for `new Date()` to be watched.
  */
 import crypto from "node:crypto";
-import { syncBuiltinESMExports } from "node:module";
+import { builtinModules, createRequire, syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import { inspect } from "node:util";
+import { builtInName } from "../../util/built-in.ts";
 import { NON_DETERMINISTIC_CALLS } from "../../util/non-deterministic-calls.ts";
 
 type Fn = (...args: unknown[]) => unknown;
@@ -19,60 +22,76 @@ export type CallWatcher = (path: string, wrapper: (...args: never[]) => unknown)
 /** Stored on `node:crypto`, which copies of the package and Jest's test files share, so that it is wrapped once. */
 interface Watch {
   watcher: CallWatcher | null;
-  isSynced: boolean;
+  hasCrypto: boolean;
 }
 
 const WATCH_KEY: unique symbol = Symbol.for("raftwork.globalWatch");
-const PATHS = Array.from(NON_DETERMINISTIC_CALLS.keys(), (path) => path.split("."));
+const FUNCTIONS = [...NON_DETERMINISTIC_CALLS.keys()]
+  .filter((path) => path !== "Date")
+  .map((path) => path.split("."));
 const wrappers = new WeakMap<object, Fn>();
 /** Functions by their wrapper. Code that a turn wakes may save a wrapper, and put it back later. */
 const originals = new WeakMap<object, Fn>();
+const loadedTimers = { ...timers };
 
-// Syncing also publishes the mocks that are on other built-in modules at that time. Tests have set none while they load.
-if (process.env["NODE_ENV"] !== "production") watchOfProcess();
-
-/** Reports calls to `watcher` until the returned function is called. */
-export function watchGlobals(watcher: CallWatcher): () => void {
+/** Reports calls to `watcher` until the returned function is called. `withDate`: also those of the class `Date`, which is then replaced. */
+export function watchGlobals(watcher: CallWatcher, withDate: boolean): () => void {
   const watch = watchOfProcess();
   watch.watcher = watcher;
-  const undos = PATHS.map((path) => {
-    const undo = wrap(watch, globalThis, path);
-    return path.join() === "Date" ? keepDateIdentity(undo) : undo;
-  });
+  const undos = FUNCTIONS.map((path) => wrap(watch, globalThis, path));
+  if (withDate) undos.push(keepDateIdentity(wrap(watch, globalThis, ["Date"])));
   return () => {
     if (watch.watcher === watcher) watch.watcher = null;
     for (const undo of undos) undo();
   };
 }
 
+/** Wraps the functions of `node:crypto`, unless a built-in module is mocked: the mock would stay in the names that were imported from it. */
+export function watchCrypto(): void {
+  const watch = watchOfProcess();
+  if (watch.hasCrypto || hasMockedModule()) return;
+  watch.hasCrypto = true;
+  for (const name of ["randomUUID", "randomBytes", "randomInt"])
+    wrap(watch, { crypto }, ["crypto", name]);
+  syncBuiltinESMExports();
+}
+
+function hasMockedModule(): boolean {
+  // The fake timers of `node:test` have no mark.
+  if (Object.entries(loadedTimers).some(([name, fn]) => Reflect.get(timers, name) !== fn))
+    return true;
+  const { moduleLoadList = [] } = process as { moduleLoadList?: string[] };
+  const load = createRequire(process.execPath);
+  return builtinModules
+    .filter((name) => moduleLoadList.includes(`NativeModule ${name}`))
+    .flatMap((name) => Object.values(Object.getOwnPropertyDescriptors(load(name))))
+    .some(
+      ({ value }) =>
+        typeof value === "function" && (value.mock ?? value.clock ?? value.isSinonProxy),
+    );
+}
+
 function watchOfProcess(): Watch {
-  let watch = (crypto as { [WATCH_KEY]?: Watch })[WATCH_KEY];
-  if (watch === undefined) {
-    watch = { watcher: null, isSynced: false };
-    Reflect.defineProperty(crypto, WATCH_KEY, { value: watch });
-    for (const name of ["randomUUID", "randomBytes", "randomInt"])
-      wrap(watch, { crypto }, ["crypto", name]);
-  }
-  // Fake timers would stay in the names that were imported from `node:timers`.
-  if (!watch.isSynced && !("clock" in timers.setTimeout)) {
-    syncBuiltinESMExports();
-    watch.isSynced = true;
-  }
-  return watch;
+  if (!(WATCH_KEY in crypto))
+    Reflect.defineProperty(crypto, WATCH_KEY, { value: { watcher: null, hasCrypto: false } });
+  return Reflect.get(crypto, WATCH_KEY) as Watch;
 }
 
 /** Wraps the function at a path, if there is one. Returns a function that restores it, unless other code has replaced it since. */
 function wrap(watch: Watch, root: object, path: readonly string[]): () => void {
   const key = path.at(-1) ?? "";
-  let holder = path.slice(0, -1).reduce((at, name) => at?.[name] as Holder, root as Holder);
+  const holder = path.slice(0, -1).reduce((at, name) => at?.[name] as Holder, root as Holder);
   const found = holder?.[key];
   if (typeof found !== "function") return () => {};
   const original = originals.get(found) ?? (found as Fn);
-  while (!Object.hasOwn(holder, key)) holder = Object.getPrototypeOf(holder) ?? { [key]: null };
   const wrapper = wrappers.get(original) ?? wrapperOf(watch, original, path.join("."));
-  Reflect.set(holder, key, wrapper);
+  const isOwn = Object.hasOwn(holder, key);
+  if (isOwn) Reflect.set(holder, key, wrapper);
+  else Reflect.defineProperty(holder, key, { value: wrapper, writable: true, configurable: true });
   return () => {
-    if (holder[key] === wrapper) Reflect.set(holder, key, original);
+    if (holder[key] !== wrapper) return;
+    if (isOwn) Reflect.set(holder, key, original);
+    else Reflect.deleteProperty(holder, key);
   };
 }
 
@@ -99,7 +118,9 @@ function wrapperOf(watch: Watch, original: Fn, path: string): Fn {
 function keepDateIdentity(unwrap: () => void): () => void {
   const { prototype = {} } = Date as { prototype?: object };
   const own = Object.getOwnPropertyDescriptor(prototype, "constructor");
-  if (own?.value === undefined || inspect.custom in prototype) return unwrap;
+  // The dates of fake timers could not be stored if their prototype had members.
+  if (own?.value === undefined || inspect.custom in prototype || builtInName(prototype) === null)
+    return unwrap;
   const undo = (): unknown => {
     unwrap();
     Reflect.defineProperty(prototype, "constructor", own);

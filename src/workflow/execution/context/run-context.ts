@@ -290,6 +290,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** Only `durable` of raftwork/ai calls it. */
   agentHost(): AgentSupport {
+    this.#executor.hasAgents = true;
     return AgentSupport.of(this.#executor);
   }
 
