@@ -22,6 +22,7 @@ import type {
   SignalRequest,
   StartRequest,
   UpdateOfStart,
+  WorkflowService,
 } from "./service.ts";
 import { withValidated } from "./standard-schema.ts";
 
@@ -184,8 +185,12 @@ export interface NewestWorkflows {
 /** The client that a node's built-in workflows use. */
 export interface InnerClient extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
-  /** Returns a client whose starts inherit this metadata, and with `startsNoHandler` have no `onFailure`. */
-  inheriting(metadata: Metadata | undefined, startsNoHandler: boolean): InnerClient;
+  /** Returns a client whose starts inherit this metadata, and with `startsNoHandler` have no `onFailure`. It calls `wrap`'s service. */
+  inheriting(
+    metadata: Metadata | undefined,
+    startsNoHandler: boolean,
+    wrap: (service: WorkflowService) => WorkflowService,
+  ): InnerClient;
 }
 
 /** Parsed start options, unaffected by later changes to the caller's object. */

@@ -328,8 +328,21 @@ export class RunClient implements WorkflowClient {
   }
 
   /** @internal Returns a client whose starts inherit `metadata`, with the same added properties. */
-  inheriting(metadata: Metadata | undefined, startsNoHandler: boolean): RunClient {
-    return Object.assign(new RunClient({ ...this.#options, metadata, startsNoHandler }), this);
+  inheriting(
+    metadata: Metadata | undefined,
+    startsNoHandler: boolean,
+    wrap: (service: WorkflowService) => WorkflowService,
+  ): RunClient {
+    let wrapped: WorkflowService | undefined;
+    const service = (): WorkflowService => {
+      // This throws once the node has closed.
+      const own = this.#options.service();
+      return (wrapped ??= wrap(own));
+    };
+    return Object.assign(
+      new RunClient({ ...this.#options, service, metadata, startsNoHandler }),
+      this,
+    );
   }
 
   /** @internal Returns a handle on the run that a request addresses. It needs no types. */

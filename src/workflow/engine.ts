@@ -18,6 +18,7 @@ import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { AppliedEffects } from "./apply/applied-effects.ts";
+import type { AwaitedRuns } from "./attempt/awaited-runs.ts";
 import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
 import { isRecordedAsSuspended } from "./cache/eviction.ts";
@@ -28,7 +29,6 @@ import {
   type StepsOnNode,
   stepsOnNode,
 } from "./cache/run-status.ts";
-import { BACKLOG, STEPS } from "./cache/wake-queue.ts";
 import {
   type ExecutorOwner,
   RunExecutor,
@@ -67,6 +67,7 @@ export class WorkflowEngine implements ExecutorOwner {
   /** Status of runs on this node. */
   readonly runStatus: RunStatusReader;
   readonly progress: ProgressWatch;
+  readonly awaitedRuns: AwaitedRuns;
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   readonly #userLogger: Logger;
@@ -87,6 +88,7 @@ export class WorkflowEngine implements ExecutorOwner {
   constructor(options: EngineOptions) {
     const { scheduler, logger, settings, onFatal } = options;
     this.settings = settings;
+    this.awaitedRuns = options.awaitedRuns;
     this.#scheduler = scheduler;
     this.#logger = logger;
     this.#userLogger = options.userLogger ?? logger;
@@ -117,8 +119,9 @@ export class WorkflowEngine implements ExecutorOwner {
         if (slot !== undefined && operation.attempt > 0) this.#cachedRuns.hydrateSoon(slot);
         return slot;
       },
+      isLoading: (run) => this.#slots.get(run)?.isLoading === true,
       hydrate: (slot) => {
-        if (this.#slots.get(slot.run) === slot) this.#cachedRuns.hydrateSoon(slot, STEPS);
+        if (this.#slots.get(slot.run) === slot) this.#cachedRuns.hydrateSoon(slot, "step");
       },
       inTurn: (slot, work) => {
         this.#stepTurn(slot, work);
@@ -128,10 +131,7 @@ export class WorkflowEngine implements ExecutorOwner {
       ...options,
       owner: this,
       dispatcher: this.#dispatcher,
-      isActive: (slot) => this.#slots.get(slot.run) === slot,
-      evicted: (slot) => {
-        this.#slots.maybeSleep(slot);
-      },
+      slots: this.#slots,
     });
     this.runStatus = new RunStatusReader({
       registry: options.registry,
@@ -159,7 +159,7 @@ export class WorkflowEngine implements ExecutorOwner {
     // Oldest first. A suspended run has nothing to do until its next event.
     for (const run of this.#slots.loaded()) {
       if (isRecordedAsSuspended(run) && this.#guard.suspicionOf(run) === null) continue;
-      this.#cachedRuns.hydrateSoon(this.#slots.add(run), BACKLOG);
+      this.#cachedRuns.hydrateSoon(this.#slots.add(run), "backlog");
     }
     for (const run of this.#formerSuspects) {
       if (this.#slots.active(run) === undefined) this.#guard.clearSuspicion(run);
@@ -252,7 +252,7 @@ export class WorkflowEngine implements ExecutorOwner {
     for (const slot of this.#slots.values()) {
       const { run } = slot;
       if (run.workflowName === name && run.workflowVersion === version)
-        this.#cachedRuns.hydrateSoon(slot, BACKLOG);
+        this.#cachedRuns.hydrateSoon(slot, "backlog");
     }
   }
 

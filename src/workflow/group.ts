@@ -27,6 +27,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { ApplyLoop, loadState, type StateListener } from "./apply/apply-loop.ts";
+import { AwaitedRuns } from "./attempt/awaited-runs.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
 import { GroupCalls } from "./calls/calls.ts";
 import { loadOlderGraphs } from "./calls/dead-letters.ts";
@@ -442,6 +443,8 @@ export class WorkflowGroup {
       times: this.times,
       client: options.client ?? noClient,
       streams: () => this.calls.streams,
+      awaitedRuns: new AwaitedRuns(),
+      awaitedOn: (nodeId) => this.calls.queries.awaitedOn(nodeId),
       childFork: (...child) => this.calls.childFork(...child),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
       targetRun: (target) => applyLoop.machine.targetRun(target),

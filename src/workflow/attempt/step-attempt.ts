@@ -55,7 +55,6 @@ export class StepAttempt {
   #clock: AttemptClock | null = null;
   #span: AttemptSpan | null = null;
   #startedAt = 0;
-  #hasEnded = false;
 
   constructor(options: StepAttemptOptions) {
     this.#options = options;
@@ -135,7 +134,7 @@ export class StepAttempt {
 
   /** Aborts the attempt and discards its result. */
   abandon(reason: Error): void {
-    if (!this.#hasEnded) this.#span?.end({ error: reason });
+    if (!this.#options.hasEnded) this.#span?.end({ error: reason });
     this.#markEnded();
     this.step.abort(reason);
   }
@@ -163,7 +162,7 @@ export class StepAttempt {
   }
 
   #outOfTime(bound: ClockBound): void {
-    if (this.#hasEnded) return;
+    if (this.#options.hasEnded) return;
     const { operation, work } = this.#options;
     const stepName = operation.name;
     const { timeoutMs, heartbeatTimeoutMs } = work.settings;
@@ -178,7 +177,7 @@ export class StepAttempt {
 
   #abortWith(end: AttemptEnd, reason: Error): void {
     const expire = (): void => {
-      if (this.#hasEnded) return;
+      if (this.#options.hasEnded) return;
       this.#end(end);
       this.step.abort(reason);
     };
@@ -192,7 +191,7 @@ export class StepAttempt {
   /** Waits until the attempt's stream chunks are committed, then reports its result. */
   #functionEnded(end: Exclude<AttemptEnd, { readonly type: "outOfTime" }>): void {
     const { streams } = this.step;
-    if (streams === null || this.#hasEnded) this.#end(end);
+    if (streams === null || this.#options.hasEnded) this.#end(end);
     else this.#endAfter(streams, end);
   }
 
@@ -203,14 +202,14 @@ export class StepAttempt {
   }
 
   #end(end: AttemptEnd): void {
-    if (this.#hasEnded) return;
+    if (this.#options.hasEnded) return;
     this.#markEnded();
     this.#span?.end(end);
     this.#options.owner.attemptEnded(this, end);
   }
 
   #markEnded(): void {
-    this.#hasEnded = true;
+    this.#options.hasEnded = true;
     this.#clock?.stop();
     this.#clock = null;
   }

@@ -17,6 +17,7 @@ import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import type { StepWork } from "../execution/operation.ts";
+import type { AwaitedRuns } from "./awaited-runs.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
 /** The task or worker that runs an attempt. */
@@ -33,6 +34,7 @@ export interface StepCalls {
   readonly client: () => InnerClient;
   /** Returns the sink for stream writes. */
   readonly streams: () => StreamSink;
+  readonly awaitedRuns: AwaitedRuns;
 }
 
 /** The node that an attempt runs on. */
@@ -56,6 +58,8 @@ export interface StepRunOptions {
   readonly node: StepNode;
   /** The attempt's current owner. It changes when the attempt becomes long-running. */
   owner: StepRunOwner;
+  /** Set when the attempt has its result, or is aborted. */
+  hasEnded: boolean;
 }
 
 /**
@@ -136,10 +140,13 @@ export class StepRun implements StepContext {
   }
 
   get client(): WorkflowClient {
-    const client = this.#options.node.calls.client();
-    const { metadata } = this.#options.slot;
-    if (metadata === undefined) return client;
-    return (this.#parts.client ??= client.inheriting(metadata.own, metadata.startsNoHandler));
+    const { calls } = this.#options.node;
+    const { own, startsNoHandler = false } = this.#options.slot.metadata ?? {};
+    return (this.#parts.client ??= calls
+      .client()
+      .inheriting(own, startsNoHandler, (service) =>
+        calls.awaitedRuns.watch(service, this.#options),
+      ));
   }
 
   get abortSignal(): AbortSignal {

@@ -22,24 +22,24 @@ import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
+import type { Awaited } from "../attempt/awaited-runs.ts";
 import { type ExecutorOwner, RunExecutor } from "../execution/executor.ts";
 import type { Operation } from "../execution/operation.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
 import { RunProgress } from "../execution/run-progress.ts";
+import { evictedStepsOf } from "../leader/backlog.ts";
 import type { ActiveRunSource, Dispatcher } from "../leader/dispatcher.ts";
+import { hasStepOnWorker } from "../leader/inherited-steps.ts";
 import { NO_OWNER } from "../leader/proposals.ts";
 import { RunSlot } from "../leader/run-slot.ts";
 import type { EngineOptions } from "./engine-options.ts";
 import { Eviction, isAnchored, isRecordedAsSuspended } from "./eviction.ts";
-import { BACKLOG, type LaneKey, WakeQueue } from "./wake-queue.ts";
+import { WakeQueue, type WakeReason } from "./wake-queue.ts";
 
 interface CachedRunsOptions extends EngineOptions {
   readonly owner: ExecutorOwner;
   readonly dispatcher: Dispatcher;
-  /** False once the run has ended. */
-  readonly isActive: (slot: RunSlot) => boolean;
-  /** Called after a run is evicted. */
-  readonly evicted: (slot: RunSlot) => void;
+  readonly slots: RunSlots;
 }
 
 const EVICTED: Error = new Error("the run was evicted from the cache");
@@ -75,13 +75,18 @@ export class CachedRuns {
     this.#woken = new WakeQueue({
       scheduler: options.scheduler,
       cache: this.#eviction,
-      isWaiting: (slot) => slot.progress.state === "backlog" && options.isActive(slot),
+      isWaiting: (slot) => slot.progress.state === "backlog" && this.#isActive(slot),
       hydrate: (slot) => {
         if (options.guard.isRecovering) this.#recovery ??= this.#crashLoopRecovery();
         this.hydrate(slot);
       },
       isDraining: () => options.dispatcher.isDraining,
       isDispatching: () => options.dispatcher.term !== null && !this.#isClusterHeld,
+      loadAwaited: () => {
+        this.#loadAwaited(options.awaitedRuns.list());
+        for (const nodeId of options.dispatcher.workers.busyNodeIds)
+          void options.awaitedOn(nodeId).then(this.#loadAwaited).catch(onFatal);
+      },
       stalled: ({ run: { workflowName } }, waiting) => {
         options.logger.warn({ workflowName, waiting, maxResidentRuns, maxResidentBytes }, STALLED);
       },
@@ -131,15 +136,35 @@ export class CachedRuns {
     else this.#recovery.add(slot);
   }
 
-  /** Like `hydrate`, for any number of runs: each waits in a lane until the cache has room. */
-  hydrateSoon(slot: RunSlot, lane: LaneKey = slot.run.workflowName): void {
+  /** Like `hydrate`, for any number of runs: each waits until the cache has room. */
+  hydrateSoon(slot: RunSlot, reason: WakeReason = "event"): void {
     if (!slot.progress.isEvicted || this.#stopped || this.definitionOf(slot) === undefined) return;
     slot.progress.becomeBacklog();
     slot.releaseRunId();
-    if (typeof lane !== "string" || !slot.isWoken) this.#woken.add(slot, lane);
-    slot.isWoken ||= typeof lane === "string";
+    this.#enqueue(slot, reason);
     this.#woken.next();
   }
+
+  #enqueue(slot: RunSlot, reason: WakeReason): void {
+    // Only its function knows which step queues such a step occupies.
+    if (reason === "backlog" && hasStepOnWorker(slot.run)) this.hydrate(slot);
+    else this.#woken.add(slot, reason);
+  }
+
+  /** Each running step lends room for one of the runs that it waits for. */
+  readonly #loadAwaited = (awaited: Awaited): void => {
+    const { runs, slots } = this.#options;
+    for (const ids of awaited) {
+      const all = ids
+        .flatMap((id) => runs.activeRun(id) ?? [])
+        .flatMap((run) => slots.get(run) ?? []);
+      const next = all.find(waitsForMemory);
+      if (next !== undefined && all.every(({ progress }) => progress.isEvicted)) this.hydrate(next);
+    }
+  };
+
+  /** False once the run has ended. */
+  readonly #isActive = (slot: RunSlot): boolean => this.#options.slots.get(slot.run) === slot;
 
   /**
    * Called just before this node starts to dispatch steps: queues the backlog, oldest first. Cached runs whose steps would overtake it
@@ -147,7 +172,7 @@ export class CachedRuns {
    */
   queueBacklog(slots: Iterable<RunSlot>, isClusterHeld: boolean): void {
     this.#isClusterHeld = isClusterHeld;
-    this.#woken.clear(BACKLOG);
+    this.#woken.clear("backlog");
     let hasBacklog = false;
     for (const slot of slots) {
       if (hasBacklog && this.#mayEvict(slot) && !this.#isAnchored(slot)) {
@@ -156,7 +181,7 @@ export class CachedRuns {
       }
       if (slot.progress.state !== "backlog") continue;
       hasBacklog = true;
-      this.#woken.add(slot, BACKLOG);
+      this.#enqueue(slot, "backlog");
     }
   }
 
@@ -175,10 +200,10 @@ export class CachedRuns {
   }
 
   #crashLoopRecovery(): CrashLoopRecovery {
-    const { guard, scheduler, isActive } = this.#options;
+    const { guard, scheduler } = this.#options;
     return new CrashLoopRecovery({
       scheduler,
-      isActive,
+      isActive: this.#isActive,
       isBlamed: (run) => guard.isBlamed(run),
       hydrating: (run) => {
         if (!this.#stopped) guard.hydrating(run);
@@ -208,7 +233,7 @@ export class CachedRuns {
     this.#eviction.entered(slot);
     progress.becomeHydrating(run, dispatcher.term !== null);
     const through = run.lastSeq;
-    const isRequested = (): boolean => !this.#stopped && this.#options.isActive(slot);
+    const isRequested = (): boolean => !this.#stopped && this.#isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
       // Effects follow once the whole batch is in the state, so some of these events may have been read already.
       const later = (slot.buffered ?? []).filter(({ seq }) => seq > through);
@@ -337,8 +362,15 @@ export class CachedRuns {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
       proposals.propose(command, dispatcher.term, "engine", NO_OWNER);
     }
-    this.#options.evicted(slot);
+    this.#options.slots.maybeSleep(slot);
   }
+}
+
+/** True for a run out of memory that has work to do. A step that waits for a worker or a step queue is none. */
+function waitsForMemory(slot: RunSlot): boolean {
+  const steps = [...evictedStepsOf(slot)];
+  const isQueued = steps.length > 0 && steps.every(({ placement }) => placement.isWaiting);
+  return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
 }
 
 function dropExecutor(slot: RunSlot): void {

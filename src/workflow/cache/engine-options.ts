@@ -11,6 +11,7 @@ import type { StateReader } from "../../model/state/state-reader.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
+import type { Awaited } from "../attempt/awaited-runs.ts";
 import type { StepCalls } from "../attempt/step-run.ts";
 import type { ExecutorSettings } from "../execution/executor.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
@@ -99,6 +100,8 @@ export interface EngineOptions
   /** The applied state. */
   readonly state: StateReader;
   readonly runs: ActiveRunSource;
+  /** Asks another node which runs its steps wait for. Never rejects. */
+  readonly awaitedOn: (nodeId: string) => Promise<Awaited>;
   readonly proposals: Proposals;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;

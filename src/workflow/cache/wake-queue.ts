@@ -2,29 +2,30 @@
  * WakeQueue holds the evicted runs that have work to do, and hydrates them a few at a time while the cache is within its limits. Only a
  * run that a caller or a worker waits for is hydrated without it.
  *
- * Runs wait in lanes that take turns, so that a burst of one workflow does not delay the others.
+ * Runs wait in lanes that take turns. No lane is shared by two workflows, so that a burst of one does not delay the others.
  *
- * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Two rules prevent a deadlock:
+ * A run with a step in flight cannot be evicted, and that step may wait for a run in this queue. Three rules prevent a deadlock:
+ * - The leader loads the runs that running steps wait for through their clients.
  * - The lanes share a reserve beyond the limits, and each lane can use it for at least one run.
- * - If a lane has not moved for {@link STALL_MS}, the leader extends that lane's reserve by one run, until the lane is empty.
+ * - If a lane has not moved for {@link STALL_CHECKS} checks, the leader extends that lane's reserve by one run, until the lane is empty.
  */
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import type { Eviction } from "./eviction.ts";
 
-/** Lane of the runs that a new process or leader must replay, oldest first. */
-export const BACKLOG: unique symbol = Symbol("backlog");
-/** Lane of the runs whose waiting step has got a worker or has timed out. */
-export const STEPS: unique symbol = Symbol("steps");
-/** Other runs wait in the lane with the name of their workflow. */
-export type LaneKey = string | typeof BACKLOG | typeof STEPS;
+/**
+ * Why a run waits. `backlog`: a new process or leader must replay it. `step`: its waiting step has got a worker or has timed out. `event`:
+ * it has a new event, or a retry is due.
+ */
+export type WakeReason = "backlog" | "step" | "event";
 
 /** Maximum number of runs that are replaying at a time. */
 const REPLAYS_MAX = 64;
 /** Size of the reserve, in millionths of the limits. */
 const RESERVE_PPM = 100_000;
-const STALL_MS = 5000;
+const CHECK_INTERVAL_MS = 250;
+const STALL_CHECKS = 20;
 
 interface WakeQueueOptions {
   readonly scheduler: Scheduler;
@@ -36,6 +37,8 @@ interface WakeQueueOptions {
   readonly isDraining: () => boolean;
   /** False on a follower and in a held cluster, where no step waits for these runs. */
   readonly isDispatching: () => boolean;
+  /** Called at each check while the cache is full. */
+  readonly loadAwaited: () => void;
   /** Called when a lane first stalls. */
   readonly stalled: (next: RunSlot, waiting: number) => void;
 }
@@ -47,33 +50,44 @@ class Lane {
   /** The lane's reserve after a stall; otherwise 0. */
   extendedPpm = 0;
   hasMoved = false;
+  readonly reason: WakeReason;
+
+  constructor(reason: WakeReason) {
+    this.reason = reason;
+  }
 }
 
 /** The runs of one group that wait to be hydrated. */
 export class WakeQueue {
   readonly #options: WakeQueueOptions;
-  readonly #lanes = new Map<LaneKey, Lane>();
+  /** By reason and workflow name. */
+  readonly #lanes = new Map<string, Lane>();
   /** Lanes with waiting runs; the first has the next turn. */
-  readonly #turns = new Map<LaneKey, Lane>();
+  readonly #turns = new Set<Lane>();
   readonly #inReserve = new Map<RunSlot, { readonly lane: Lane; readonly sharePpm: number }>();
   #replays = 0;
+  #checks = 0;
   #timer: TimerHandle | null = null;
 
   constructor(options: WakeQueueOptions) {
     this.#options = options;
   }
 
-  /** Appends a run to a lane. Nothing is hydrated before `next`. */
-  add(slot: RunSlot, key: LaneKey): void {
-    const lane = this.#lanes.get(key) ?? new Lane();
+  /** Appends a run to its lane. Nothing is hydrated before `next`. */
+  add(slot: RunSlot, reason: WakeReason): void {
+    if (reason === "event" && slot.isWoken) return;
+    slot.isWoken ||= reason === "event";
+    const key = `${reason} ${slot.run.workflowName}`;
+    const lane = this.#lanes.get(key) ?? new Lane(reason);
     this.#lanes.set(key, lane);
-    this.#turns.set(key, lane);
+    this.#turns.add(lane);
     lane.waiting.add(slot);
   }
 
-  /** Empties one lane, or all. */
-  clear(only?: typeof BACKLOG): void {
-    for (const [key, lane] of this.#turns) if (key === (only ?? key)) lane.waiting = new Fifo();
+  /** Empties the lanes of the backlog, or all. */
+  clear(only?: "backlog"): void {
+    for (const lane of this.#turns)
+      if (lane.reason === (only ?? lane.reason)) lane.waiting = new Fifo();
     this.next();
   }
 
@@ -88,14 +102,14 @@ export class WakeQueue {
   /** Hydrates as many runs as there is room for. */
   next(): void {
     // A lane that is added again comes up again in this loop.
-    for (const [key, lane] of this.#turns) {
-      const slot = this.#firstOf(lane, key);
-      if (slot !== undefined && !this.#hasRoom(lane, key)) continue;
-      this.#turns.delete(key);
+    for (const lane of this.#turns) {
+      const slot = this.#firstOf(lane);
+      if (slot !== undefined && !this.#hasRoom(lane)) continue;
+      this.#turns.delete(lane);
       if (slot === undefined) lane.extendedPpm = 0;
       else {
-        this.#turns.set(key, lane);
-        this.#take(lane, key);
+        this.#turns.add(lane);
+        this.#take(lane);
         this.#hydrate(slot, lane);
       }
     }
@@ -103,22 +117,22 @@ export class WakeQueue {
     this.#watch();
   }
 
-  #firstOf(lane: Lane, key: LaneKey): RunSlot | undefined {
+  #firstOf(lane: Lane): RunSlot | undefined {
     for (;;) {
       const { first } = lane.waiting;
       if (first === undefined || this.#options.isWaiting(first)) return first;
-      this.#take(lane, key);
+      this.#take(lane);
     }
   }
 
-  #take(lane: Lane, key: LaneKey): void {
+  #take(lane: Lane): void {
     const slot = lane.waiting.take();
-    if (slot !== undefined && typeof key === "string") slot.isWoken = false;
+    if (slot !== undefined && lane.reason === "event") slot.isWoken = false;
   }
 
-  #hasRoom({ usedPpm, extendedPpm }: Lane, key: LaneKey): boolean {
+  #hasRoom({ usedPpm, extendedPpm, reason }: Lane): boolean {
     const { cache, isDraining } = this.#options;
-    if (this.#replays >= REPLAYS_MAX || (key === BACKLOG && isDraining())) return false;
+    if (this.#replays >= REPLAYS_MAX || (reason === "backlog" && isDraining())) return false;
     return !cache.isFull || usedPpm < Math.max(RESERVE_PPM / this.#turns.size, extendedPpm);
   }
 
@@ -145,18 +159,26 @@ export class WakeQueue {
   #watch(): void {
     const { scheduler, isDispatching } = this.#options;
     if (this.#turns.size > 0 && isDispatching()) {
-      this.#timer ??= scheduler.setTimeout(this.#extendStalled, STALL_MS);
+      this.#timer ??= scheduler.setTimeout(this.#check, CHECK_INTERVAL_MS);
     } else if (this.#timer !== null) {
       scheduler.clearTimeout(this.#timer);
       this.#timer = null;
+      this.#checks = 0;
     }
   }
 
-  readonly #extendStalled = (): void => {
-    const { cache, isDispatching, isDraining, stalled } = this.#options;
+  readonly #check = (): void => {
     this.#timer = null;
+    this.#checks += 1;
+    if (this.#checks % STALL_CHECKS === 0) this.#extendStalled();
+    if (this.#options.cache.isFull) this.#options.loadAwaited();
+    this.next();
+  };
+
+  #extendStalled(): void {
+    const { cache, isDispatching, isDraining, stalled } = this.#options;
     const isStuck = cache.isFull && isDispatching() && !isDraining();
-    for (const lane of this.#turns.values()) {
+    for (const lane of this.#turns) {
       const { first, size } = lane.waiting;
       if (isStuck && !lane.hasMoved && first !== undefined) {
         if (lane.extendedPpm === 0) stalled(first, size);
@@ -164,6 +186,5 @@ export class WakeQueue {
       }
       lane.hasMoved = false;
     }
-    this.next();
-  };
+  }
 }

@@ -37,6 +37,7 @@ import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire/
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { Awaited, AwaitedRuns } from "../attempt/awaited-runs.ts";
 import type { QueryResult, StepsOnNode } from "../cache/run-status.ts";
 import { hasGraphListener } from "../execution/context/graph-support.ts";
 import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/context/queries.ts";
@@ -67,6 +68,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
     afterTurn(): Promise<void>;
     stepsOf(run: RunName): StepsOnNode;
     readonly progress: { readonly stall: Stall | null };
+    readonly awaitedRuns: AwaitedRuns;
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
@@ -240,6 +242,13 @@ export class QueryCalls {
       return encodeQueryResponse({ type: "answered", answer });
     }
     const request = decodeQuery(encoded);
+    if (request.name === AWAITED) {
+      const answer = encodePayload(engine.awaitedRuns.list(), {
+        field: AWAITED,
+        limitBytes: Infinity,
+      });
+      return encodeQueryResponse({ type: "answered", answer });
+    }
     try {
       await applyLoop.caughtUp();
       const run = foundRun(applyLoop.machine, request);
@@ -286,6 +295,16 @@ export class QueryCalls {
       const steps = decodePayload(answer, "steps") as StepsOnNode;
       return [steps.running, steps.workers, steps.waiting].every(Array.isArray) ? steps : null;
     });
+  }
+
+  /** Returns the runs that the steps on another node wait for; none if it does not report them in time. */
+  async awaitedOn(nodeId: string): Promise<Awaited> {
+    const about = { workflowId: AWAITED, runNumber: 0, input: new Uint8Array(0) };
+    const question = encodeQuery({ type: "query", name: AWAITED, ...about });
+    const awaited = await this.#request(nodeId, { question, timeoutMs: WAITS_MS }, (answer) =>
+      (decodePayload(answer, AWAITED) as Awaited).filter(Array.isArray),
+    );
+    return awaited ?? [];
   }
 
   /** Returns the pending operations of a run with the leader's reasons why its steps wait. A local read asks no other node. */
@@ -510,6 +529,8 @@ export class QueryCalls {
 
 /** Name of a query that no workflow handles. */
 const PROBE = "raftwork:probe";
+/** Asks a node, and no run, which runs its steps wait for. An older node finds no run with this id. */
+const AWAITED = "raftwork:awaited";
 /** Name of the query for the messages that an ended run has not handled. */
 const UNHANDLED = "raftwork:unhandled";
 /** Name of the query that applies a promise's schema. Its input is the key and the encoded value. */

@@ -577,6 +577,8 @@ export interface DispatcherOptions extends StepCalls {
   readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;
   /** Returns the slot of the active run whose timer is due. */
   readonly slotOf: (timer: Timer) => RunSlot | undefined;
+  /** Whether a run is on its way into memory. */
+  readonly isLoading: (run: ActiveRun) => boolean;
   /** Hydrates a run, if it is still active. */
   readonly hydrate: (slot: RunSlot) => void;
   /** Calls back in a macrotask that belongs to the run. */

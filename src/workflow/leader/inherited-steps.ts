@@ -1,7 +1,8 @@
 /** Holds the step queues after an election, until the new leader knows which steps already use their capacity. */
 import type { ActiveRun } from "../../machine/effects.ts";
-import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import type { TimerHandle } from "../../util/scheduler.ts";
 import { longRunningAttempt } from "../attempt/step-retries.ts";
+import type { DispatcherOptions } from "./dispatcher.ts";
 import { attemptId } from "./remote-worker.ts";
 
 /** Maximum time for which a run that is blocked, or whose definition is missing, holds up the step queues, in ms. */
@@ -12,14 +13,15 @@ const WAIT_MS = 1000;
  * number of in-flight steps per queue is unknown, because only the workflow function names a step's queues.
  */
 export class InheritedSteps {
-  readonly #scheduler: Scheduler;
+  readonly #options: Pick<DispatcherOptions, "scheduler" | "isLoading">;
   /** Called when none are left. */
   readonly #onAllMet: () => void;
-  readonly #ids = new Set<string>();
+  /** The run of each step, by its attempt id. */
+  readonly #ids = new Map<string, ActiveRun>();
   #timer: TimerHandle | null = null;
 
-  constructor(scheduler: Scheduler, onAllMet: () => void) {
-    this.#scheduler = scheduler;
+  constructor(options: Pick<DispatcherOptions, "scheduler" | "isLoading">, onAllMet: () => void) {
+    this.#options = options;
     this.#onAllMet = onAllMet;
   }
 
@@ -33,7 +35,7 @@ export class InheritedSteps {
       const { runId } = run;
       for (const operation of run.pendingOperations()) {
         const { key } = operation;
-        if (longRunningAttempt(operation) !== null) this.#ids.add(attemptId({ runId, key }));
+        if (longRunningAttempt(operation) !== null) this.#ids.set(attemptId({ runId, key }), run);
       }
     }
     if (!this.isEmpty) this.#after(WAIT_MS);
@@ -52,15 +54,23 @@ export class InheritedSteps {
   /** Called when the term ends. */
   end(): void {
     this.#ids.clear();
-    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 
   #after(delayMs: number): void {
-    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
-    this.#timer = this.#scheduler.setTimeout(() => {
+    if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
+    this.#timer = this.#options.scheduler.setTimeout(() => {
+      if ([...this.#ids.values()].some(this.#options.isLoading)) return this.#after(WAIT_MS);
       this.end();
       this.#onAllMet();
     }, delayMs);
   }
+}
+
+/** True if the log says that a step of the run is in flight on a worker. */
+export function hasStepOnWorker(run: ActiveRun): boolean {
+  for (const operation of run.pendingOperations())
+    if (longRunningAttempt(operation) !== null) return true;
+  return false;
 }

@@ -32,7 +32,7 @@ export class RunSlot {
   buffered: RunEvent[] | null = null;
   /** True while the run is queued to be recovered one at a time. */
   isRecovering = false;
-  /** True while the run is in its workflow's lane of the WakeQueue. */
+  /** True while the run is in the WakeQueue because an event or a timer has woken it. */
   isWoken = false;
   /** On the leader: the first of the steps that kept waiting for a worker when the run was evicted. */
   evictedSteps: EvictedStep | null = null;
@@ -72,6 +72,11 @@ export class RunSlot {
   /** True while no step may start: the run is paused, or its function has not yet reached the resume event. */
   get isPaused(): boolean {
     return this.run.pauseSeq !== null || this.executor?.isPaused === true;
+  }
+
+  /** True while the run's history is being read or replayed. */
+  get isLoading(): boolean {
+    return this.executor === null ? this.buffered !== null || this.isRecovering : !this.isSettled();
   }
 
   /** Starts the steps that were held during a pause, once the function has reached the resume event. */

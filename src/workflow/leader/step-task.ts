@@ -612,6 +612,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
         work.settings.totalTimeoutMs === null ? null : totalLeftMs(work, this.#elapsedMs()),
       slot: this.slot,
       owner: this,
+      hasEnded: false,
     });
     this.#attempt = attempt;
     if (this.placement?.runOn === "auto") owner.workers.busyTimes.start(this.placement, attempt);

@@ -45,6 +45,7 @@ type WorkersOptions = Pick<
   | "assignedHere"
   | "detachAttempt"
   | "inTurn"
+  | "isLoading"
 >;
 
 /** Interval between checks while workers need polling or steps are waiting, in ms. */
@@ -91,7 +92,7 @@ export class Workers {
       },
       hasLabel: (label) => names.has(label),
     };
-    this.#inherited = new InheritedSteps(options.scheduler, () => {
+    this.#inherited = new InheritedSteps(options, () => {
       this.#assignWaiting();
     });
     this.#isUnbounded = steps === null && self.stepConcurrency === Infinity;
@@ -149,6 +150,11 @@ export class Workers {
       this.#others.set(replicaId, worker);
     }
     this.#check();
+  }
+
+  /** The other nodes that have attempts of this leader. */
+  get busyNodeIds(): string[] {
+    return [...this.#others.values()].filter(({ count }) => count > 0).map(({ nodeId }) => nodeId);
   }
 
   /** Called when a replica's node is gone. */

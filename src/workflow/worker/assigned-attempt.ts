@@ -154,6 +154,7 @@ export class AssignedAttempt implements AttemptOwner {
       totalLeftMs: totalLeftMs(work, this.#elapsedMs()),
       slot,
       owner: this,
+      hasEnded: false,
     });
     this.#started = { run: slot.run, work };
     this.#attempt = current;
