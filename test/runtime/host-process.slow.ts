@@ -59,6 +59,30 @@ test.each([
   },
 );
 
+test("a program that keeps failing right after its start gets no healthy run blocked", async () => {
+  const program = (rest: string): Promise<{ stdout: string }> =>
+    start(`${IMPORT}
+      const long = defineWorkflow({ name: "long", version: 1 }, async (ctx) => {
+        for (let at = 0; at < 500; at += 1) await ctx.step("add", () => at);
+        await ctx.step("wait", () => globalThis.wait());
+        return "done";
+      });
+      const runtime = await WorkflowRuntime.open({ workflows: [long], logLevel: "silent" });
+      ${rest}`).ended;
+  await program(
+    'globalThis.wait = () => process.exit(); await runtime.startWorkflow(long, null, { workflowId: "w" });',
+  );
+  // While the run is being replayed.
+  const fails =
+    'setImmediate(() => setImmediate(() => { throw new Error("the port is in use"); }));';
+  for (let count = 0; count < 5; count += 1) await program(fails);
+  const { stdout } = await program(`globalThis.wait = () => {};
+    runtime.events.on("runBlocked", () => process.exit());
+    console.log(await runtime.getRun("w").waitForCompletion());
+    await runtime.close();`);
+  expect(stdout).toBe("done\n");
+});
+
 test("a caller's rejection is its own, although a run's function has just answered its call", async () => {
   const { stdout, stderr } = await start(`${IMPORT} ${UNCAUGHT}
     const asked = defineWorkflow({ name: "asked", version: 1 }, async (ctx) => {

@@ -67,6 +67,7 @@ export class NodeGuard implements RunGuard {
       },
     });
     if (this.#records.isRecovering) {
+      process.once("exit", this.#onExit);
       logger.warn(
         { nodeId },
         "two unclean shutdowns in a row, the last within a minute of its start; recovering runs one at a time",
@@ -112,9 +113,15 @@ export class NodeGuard implements RunGuard {
   /** Records a clean shutdown. Idempotent. */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
+    process.off("exit", this.#onExit);
     await this.#watch.close();
     this.#records.close();
   }
+
+  /** A program that ends between turns, as by an error of its own, shows nothing against the run that is being hydrated. */
+  readonly #onExit = (): void => {
+    if (!this.#watch.isInTurn) this.#records.hydrating(null);
+  };
 
   #returned(): void {
     const { turnTimeoutMs, logger } = this.#options;

@@ -124,6 +124,10 @@ export class TurnWatch {
     Atomics.store(cells, LAYOUT.turn, this.#turn);
   }
 
+  get isInTurn(): boolean {
+    return this.#isInTurn;
+  }
+
   /** Called when the turn has returned. Idempotent. */
   ended(): void {
     if (!this.#isInTurn) return;
