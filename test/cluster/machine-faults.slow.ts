@@ -7,7 +7,7 @@ import { Health } from "../../src/server/stats/health.ts";
 import { nodeMetrics } from "../../src/server/stats/metrics.ts";
 import { TestCluster } from "../../src/testing/test-cluster.ts";
 import type { NodeCluster } from "../support/cluster.ts";
-import { NODES, newCluster, openCluster } from "./open.ts";
+import { NODES, newCluster, openCluster, openSteps } from "./open.ts";
 
 const DAY_MS = 86_400_000;
 const HANG_MS = 40_000;
@@ -78,6 +78,37 @@ describe("a disk that hangs", () => {
     expect(await nodeCheck(at, hung)).toMatchObject({ ok: true });
     expect(await at.wait(at.node(hung).runWorkflow(ship))).toBe(4);
   });
+
+  test.each([
+    { role: "leader", hung: "n1" },
+    { role: "follower", hung: "n3" },
+  ])(
+    "on a $role leaves the steps that have started there, as when they fill the thread pool",
+    async ({ hung }) => {
+      const steps = await openSteps();
+      const { cluster: at } = steps;
+      await at.leadBy("n1");
+      await at.advance(200);
+      const options = { runOn: { label: `node:${hung}` }, semantics: "atMostOnce" } as const;
+      const { ended } = await steps.start({ count: 1, ms: 20_000, options });
+      await at.until(() => steps.calls.length === 1);
+      // Another run's write hangs before the step's worker is recorded.
+      await hang(
+        at,
+        hung,
+        () =>
+          void at
+            .node("n2")
+            .startWorkflow(steps.many, { count: 0, ms: 0 })
+            .catch(() => {}),
+      );
+      const result = at.node("n2").getRun("w").waitForCompletion();
+      expect(await at.wait(result)).toMatchObject([{ nodeId: hung, attempt: 1 }]);
+      expect(at.scheduler.now() - (steps.calls[0]?.atMs ?? 0)).toBeLessThan(21_000);
+      expect(warned(at, "UV_THREADPOOL_SIZE")).toEqual([hung]);
+      await at.wait(ended);
+    },
+  );
 
   test("on a single node makes it not ready", async () => {
     const at = await openCluster({ seed: 1, nodes: ["n1"], workflows });
@@ -174,6 +205,16 @@ describe("a clock that is 30 days ahead", () => {
       expect(await metric(at, "n1", "log_ahead_seconds")).toBeCloseTo(30 * 86_400, -1);
     },
   );
+
+  test("on all nodes at once, as after a sleep, is blamed on none", async () => {
+    const at = await openCluster({ seed: 1, workflows });
+    await at.advance(2100);
+    const { term } = at.node("n1").cluster.info();
+    for (const id of NODES) at.skewsMs.set(id, 30 * DAY_MS);
+    await at.advance(5000);
+    expect([at.node("n1").cluster.info().term, warned(at, " is ahead")]).toEqual([term, []]);
+    expect(await logAheadMs(at, "n1")).toBeGreaterThan(29 * DAY_MS);
+  });
 
   test("is not what one node sees whose own clock is behind", async () => {
     const at = await openCluster({ seed: 1, workflows });

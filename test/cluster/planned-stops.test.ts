@@ -1,7 +1,9 @@
 /** Goal: a planned stop interrupts no `atMostOnce` step. Method: nodes close or hand over under load, at moments that vary with the seed. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
+import { AssignedAttempt } from "../../src/workflow/worker/assigned-attempt.ts";
 import { STEP_PLACEMENT } from "../support/cluster.ts";
+import { deferred } from "../support/promises.ts";
 import { some } from "../support/suite.ts";
 import { StepsWorld } from "./steps-world.ts";
 
@@ -93,6 +95,48 @@ test("a step that its only worker has refused starts after a transfer", async ()
   expect(steps.calls).toEqual([]);
   cluster.core(follower).group.endDrain();
   expect(await cluster.wait(ended)).toMatchObject([{ nodeId: follower, attempt: 1 }]);
+  await cluster.close();
+});
+
+test.each(["leader", "others"] as const)(
+  "a transfer without a drain loses no step that has just started on the %s",
+  async (runOn) => {
+    const steps = await StepsWorld.open();
+    const { cluster, leader } = steps;
+    await cluster.advance(200);
+    const { ended } = await steps.start({ count: 1, ms: 500, options: { ...ONCE, runOn } });
+    await cluster.until(() => steps.calls.length === 1);
+    await cluster.wait(cluster.node(leader).cluster.transfer({ drain: 0 }));
+    expect(await cluster.wait(ended)).toMatchObject([{ attempt: 1 }]);
+    await cluster.close();
+  },
+);
+
+test.each([
+  { what: "blocks its worker", hasStarted: true },
+  { what: "waits for a blocked worker", hasStarted: false },
+])("a transfer loses no step that $what", async ({ hasStarted }) => {
+  const steps = await StepsWorld.open();
+  const { cluster, leader } = steps;
+  const [worker = "", to = ""] = steps.others;
+  await cluster.advance(200);
+  // A blocked main thread sends no report, and handles its requests when it is free again.
+  const reports = vi.spyOn(AssignedAttempt.prototype, "maybeLongRunning").mockReturnValue();
+  const endpoint = cluster.core(worker).group.steps;
+  const assigned = endpoint.assigned.bind(endpoint);
+  const free = deferred();
+  const block = () => (endpoint.assigned = (payload) => free.promise.then(() => assigned(payload)));
+  if (!hasStarted) block();
+  const options = { ...ONCE, runOn: { label: `node:${worker}` } };
+  const { ended } = await steps.start({ count: 1, ms: 4000, options });
+  await cluster.advance(100);
+  block();
+  await cluster.wait(cluster.node(leader).cluster.transfer({ to, drain: "1s" }));
+  await cluster.advance(3000);
+  free.resolve();
+  reports.mockRestore();
+  expect(await cluster.wait(ended)).toMatchObject([{ nodeId: worker, attempt: 1 }]);
+  expect(steps.calls).toHaveLength(1);
   await cluster.close();
 });
 

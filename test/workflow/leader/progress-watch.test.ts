@@ -10,7 +10,6 @@ import { DeferredTasks } from "../../../src/workflow/leader/deferred-tasks.ts";
 import { DueTimers } from "../../../src/workflow/leader/timers.ts";
 import { AssignedSteps } from "../../../src/workflow/worker/assigned-steps.ts";
 import { StepsWorld } from "../../cluster/steps-world.ts";
-import { fullTest } from "../../support/suite.ts";
 import { Harness, type HarnessOptions, recordingLogger } from "../harness.ts";
 
 afterEach(() => {
@@ -188,26 +187,23 @@ test("a leader whose lease is never valid hands over, and the run completes", as
   await cluster.close();
 });
 
-fullTest(
-  "a worker that never acknowledges its steps is reported on every node, and the leader hands over",
-  async () => {
-    const steps = await StepsWorld.open();
-    const { cluster, leader } = steps;
-    const [follower = ""] = steps.others;
-    await cluster.advance(500);
-    const broken = vi.spyOn(AssignedSteps.prototype, "assigned").mockImplementation(() => {
-      throw new Error("broken");
-    });
-    const { ended } = await steps.start({ count: 1, ms: 1, options: { runOn: "others" } });
-    await cluster.until(() => cluster.core(leader).group.progress.stall !== null);
-    const { stalled } = await cluster.wait(cluster.node(follower).cluster.stats());
-    expect(stalled).toMatchObject({ reason: "delivery", forMs: 15_000 });
-    await cluster.until(() => cluster.leader !== null && cluster.leader !== leader);
-    broken.mockRestore();
-    expect(await cluster.wait(ended)).toHaveLength(1);
-    expect(await cluster.wait(cluster.node(follower).cluster.stats())).not.toHaveProperty(
-      "stalled",
-    );
-    await cluster.close();
-  },
-);
+test("a worker that does not acknowledge its steps is reported after its watchdog, and the leader stays", async () => {
+  const steps = await StepsWorld.open({ execution: { stallTimeoutMs: 1000, watchdogMs: 4000 } });
+  const { cluster, leader } = steps;
+  const [follower = ""] = steps.others;
+  await cluster.advance(500);
+  const broken = vi.spyOn(AssignedSteps.prototype, "assigned").mockImplementation(() => {
+    throw new Error("broken");
+  });
+  const { ended } = await steps.start({ count: 1, ms: 1, options: { runOn: "others" } });
+  await cluster.until(() => cluster.core(leader).group.progress.stall !== null);
+  const { stalled } = await cluster.wait(cluster.node(follower).cluster.stats());
+  expect(stalled).toMatchObject({ reason: "delivery", forMs: 4000 });
+  await cluster.advance(3000);
+  broken.mockRestore();
+  expect(await cluster.wait(ended)).toMatchObject([{ attempt: 1 }]);
+  await cluster.advance(500);
+  expect(await cluster.wait(cluster.node(follower).cluster.stats())).not.toHaveProperty("stalled");
+  expect(cluster.lines.filter(({ message }) => message.includes("transferring"))).toEqual([]);
+  await cluster.close();
+});

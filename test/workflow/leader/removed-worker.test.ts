@@ -29,14 +29,14 @@ test("an attempt is offered again if its node was removed while its start was be
     runId: new Uint8Array(16),
     number: 1,
     isStartRecorded: true,
-    isWorkerRecorded: false,
+    isContinued: false,
     worker,
     operation: { key: "step:charge#0", name: "charge" },
     work: { settings } as StepWork,
     elapsedMs: () => 0,
     lastHeartbeat: null,
     scheduler,
-    owner: { remoteEnded, remoteHeartbeat: () => {}, remoteLongRunning: () => {} },
+    owner: { remoteEnded, remoteHeartbeat: () => {} },
   });
   // Its task does not know the attempt until the constructor has returned.
   expect(remoteEnded).not.toHaveBeenCalled();

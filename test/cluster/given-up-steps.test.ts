@@ -1,0 +1,201 @@
+/** Goal: a step that orderly stops keep aborting loses nothing by it. Method: whole nodes on virtual time, closed with a short drain. */
+import { expect, test } from "vitest";
+import { defineWorkflow, RetryAfter, type StepContext } from "../../src/index.ts";
+import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/commands/command-levels.ts";
+import type { NodeCluster } from "../support/cluster.ts";
+import { range } from "../support/suite.ts";
+import { NODES, openWithLeader, pause } from "./open.ts";
+
+const DEPLOYMENTS = 12;
+
+async function close(at: NodeCluster, nodeId: string, drainMs = 50): Promise<void> {
+  const core = at.core(nodeId);
+  at.forget(nodeId);
+  await core.close({ drainMs });
+}
+
+/** Closes the nodes together, and starts them again. */
+async function deploy(
+  at: NodeCluster,
+  nodeIds: readonly string[],
+  drainMs?: number,
+): Promise<void> {
+  await at.wait(Promise.all(nodeIds.map((nodeId) => close(at, nodeId, drainMs))));
+  await at.wait(Promise.all(nodeIds.map((nodeId) => at.start(nodeId))));
+  await at.waitForLeader();
+}
+
+/** Steps that poll until `isDone`, and then fail once. They may fail only once. */
+function pollers() {
+  const state = { isDone: false, running: new Map<string, string>() };
+  const poll = async (step: StepContext): Promise<unknown> => {
+    const { workflowId, nodeId, abortSignal, lastHeartbeat = 0 } = step;
+    if (typeof lastHeartbeat === "string") return Number(lastHeartbeat);
+    state.running.set(workflowId, nodeId);
+    abortSignal.addEventListener("abort", () => state.running.delete(workflowId));
+    const attempts = (lastHeartbeat as number) + 1;
+    step.heartbeat(attempts);
+    while (!state.isDone && !abortSignal.aborted) await pause(200);
+    step.heartbeat(`${attempts}`);
+    throw new Error("connection reset");
+  };
+  const workflow = defineWorkflow({ name: "poller", version: 1 }, async (ctx) =>
+    ctx.step("poll", poll, { retry: { maximumAttempts: 2, initialInterval: 100 } }),
+  );
+  return { state, workflow };
+}
+
+test.each([
+  { how: "a single node", nodes: ["n1"], drainMs: 50, isTogether: true },
+  { how: "a single node without a drain", nodes: ["n1"], drainMs: 0, isTogether: true },
+  { how: "the node that runs them", nodes: NODES, drainMs: 50, isTogether: false },
+  { how: "all nodes together", nodes: NODES, drainMs: 50, isTogether: true },
+])(
+  "pollers live through any number of deployments of $how",
+  async ({ nodes, drainMs, isTogether }) => {
+    const { state, workflow } = pollers();
+    const at = await openWithLeader({ seed: 1, nodes, workflows: [workflow] });
+    const ids = range(3).map((number) => `p${number}`);
+    for (const workflowId of ids)
+      await at.wait(at.node("n1").startWorkflow(workflow, undefined, { workflowId }));
+    for (const _ of range(DEPLOYMENTS)) {
+      await at.until(() => state.running.size === ids.length, 1000);
+      await at.advance(1000);
+      await deploy(at, isTogether ? nodes : [state.running.get("p1") ?? ""], drainMs);
+    }
+    await at.until(() => state.running.size === ids.length, 1000);
+    state.isDone = true;
+    await at.advance(250);
+    expect(await at.wait(at.node("n1").countRuns({ needsLook: true }))).toBe(0);
+    const since = at.scheduler.now();
+    // Each attempt has resumed from the heartbeat of the one before.
+    expect(await at.wait(at.node("n1").getRun("p1").waitForCompletion())).toBe(DEPLOYMENTS + 1);
+    expect(at.scheduler.now() - since).toBeLessThan(1000);
+  },
+);
+
+test("an attempt that its node takes along when it leaves does not count", async () => {
+  const { state, workflow } = pollers();
+  const at = await openWithLeader({ seed: 1, workflows: [workflow] });
+  await at.wait(at.node("n1").startWorkflow(workflow, undefined, { workflowId: "p" }));
+  await at.advance(1000);
+  const leaving = state.running.get("p") ?? "";
+  await at.wait(at.node(leaving).cluster.leave({ drain: 50 }));
+  at.forget(leaving);
+  await at.until(() => state.running.size === 1);
+  state.isDone = true;
+  expect(
+    await at.wait(
+      at
+        .node(at.living[0] ?? "")
+        .getRun("p")
+        .waitForCompletion(),
+    ),
+  ).toBe(2);
+});
+
+/** A saga whose one step takes a minute in its first attempt. */
+function booking() {
+  const keys: string[] = [];
+  const undone: unknown[] = [];
+  const book = async ({ idempotencyKey }: StepContext): Promise<string> => {
+    if (keys.push(idempotencyKey) === 1) await pause(60_000);
+    return "seat 7";
+  };
+  const workflow = defineWorkflow({ name: "booking", version: 1 }, async (ctx) =>
+    ctx.saga("trip", async (saga) => {
+      await saga.step("book", book, { compensate: (seat) => void undone.push(seat) });
+      await saga.sleep("1h");
+    }),
+  );
+  return { keys, undone, workflow };
+}
+
+/** Leaves the step between its aborted attempt and the next one, in a new process. */
+async function abortedAndPaused({ workflow }: ReturnType<typeof booking>) {
+  const at = await openWithLeader({ seed: 1, nodes: ["n1"], workflows: [workflow] });
+  const run = () => at.node("n1").getRun("trip");
+  await at.wait(at.node("n1").startWorkflow(workflow, undefined, { workflowId: "trip" }));
+  await at.advance(100);
+  await at.wait(run().pause());
+  await deploy(at, ["n1"]);
+  return { at, run };
+}
+
+test("a cancelled saga undoes a step whose aborted attempt may have taken effect", async () => {
+  const trip = booking();
+  const { at, run } = await abortedAndPaused(trip);
+  await at.wait(run().cancel());
+  await expect(at.wait(run().waitForCompletion())).rejects.toMatchObject({
+    code: "ERR_WORKFLOW_CANCELLED",
+  });
+  expect(trip.undone).toEqual(["seat 7"]);
+});
+
+test("a fork keeps the idempotency key of an aborted attempt", async () => {
+  const trip = booking();
+  const { at, run } = await abortedAndPaused(trip);
+  await at.wait(run().terminate());
+  await at.wait(run().fork());
+  await at.until(() => trip.keys.length === 2);
+  expect(trip.keys[1]).toBe(trip.keys[0]);
+});
+
+/** A step that is told to wait three times, and then fails until its run needs attention. */
+const throttled = defineWorkflow({ name: "throttled", version: 1 }, async (ctx) =>
+  ctx.step(
+    "post",
+    ({ attempt }) => {
+      throw attempt <= 3 ? new RetryAfter("1m", { usesAttempt: false }) : new Error("down");
+    },
+    {
+      retry: {
+        initialInterval: "1m",
+        backoffCoefficient: 1,
+        maximumInterval: "1m",
+        maximumAttempts: 9,
+      },
+    },
+  ),
+);
+
+test("only attempts that count make a run need attention, also after a restart", async () => {
+  const at = await openWithLeader({
+    seed: 1,
+    nodes: ["n1"],
+    workflows: [throttled],
+    timing: { tickMs: 500 },
+  });
+  await at.wait(at.node("n1").startWorkflow(throttled, undefined, { workflowId: "t" }));
+  const reasons: unknown[] = [];
+  for (const attempt of range(6)) {
+    const describe = () => at.wait(at.node("n1").getRun("t").describe());
+    while ((await describe()).pendingOperations[0]?.attempt !== attempt) await at.advance(10_000);
+    await deploy(at, ["n1"]);
+    reasons.push((await describe()).needsLook);
+  }
+  expect(reasons).toEqual([null, null, null, null, null, "retrying"]);
+});
+
+test("beside a member of 0.4.0, a stop and a wait propose nothing that it does not know", async () => {
+  const commandLevels = { known: 5, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
+  const { state, workflow } = pollers();
+  const workflows = [workflow, throttled];
+  const at = await openWithLeader({ seed: 1, workflows, commandLevels });
+  await deploy(at, ["n1"]);
+  await at.wait(close(at, "n1"));
+  await at.wait(at.start("n1", { workflows }));
+  await at.leadBy("n1");
+  const runs = [
+    await at.wait(at.node("n2").startWorkflow(workflow)),
+    await at.wait(at.node("n2").startWorkflow(throttled)),
+  ];
+  await at.advance(1000);
+  await at.wait(close(at, "n1"));
+  await at.until(() => state.running.size === 1);
+  const failed = await Promise.all(
+    runs.map(async (run) => (await at.wait(run.describe())).pendingOperations[0]?.attempt),
+  );
+  expect(failed).toEqual([0, 1]);
+  state.isDone = true;
+});
