@@ -128,8 +128,8 @@ export interface RuntimeOptions {
    */
   onStuckTurn?: "report" | "exit" | undefined;
   /**
-   * Time after which the leader reports work that is due and does not move. If nothing at all commits or starts meanwhile, it also
-   * transfers leadership. At least 1 s. @defaultValue 15 s
+   * Time after which the leader reports work that is due and does not move. If the leader is the cause and nothing at all commits or starts
+   * meanwhile, it also transfers leadership. At least 1 s. @defaultValue 15 s
    */
   stallTimeout?: Duration | undefined;
   /** Time after which a waiting run is evicted from memory. Its next event loads it again. @defaultValue 1 min */

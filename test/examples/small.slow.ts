@@ -284,3 +284,9 @@ test("36: a step that no node can run is reported, and runs on a node with its l
     /^stalled: no node with .*\nstep:render#0 waits for: label\nwith the label: done\n$/,
   );
 });
+
+test("37: a polling step still has its retry after twelve deployments", async () => {
+  expect(await example("37-deployments.ts")).toBe(
+    "the report since 2030-01-31 came in attempt 14\n",
+  );
+});

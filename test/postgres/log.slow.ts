@@ -82,6 +82,34 @@ test("a leader whose clock jumps ahead of the database's hands over, and keeps t
   }
 });
 
+test("a clock that is stepped together with the database's is not blamed", async () => {
+  const url = await server.createDatabase();
+  const clockAhead = (interval: string): Promise<unknown> =>
+    query(
+      url,
+      `create or replace function public.clock_timestamp() returns timestamptz language sql
+      as $$ select pg_catalog.clock_timestamp() + interval '${interval}' $$`,
+    );
+  await clockAhead("0");
+  await query(
+    url,
+    `alter database ${new URL(url).pathname.slice(1)} set search_path = public, pg_catalog`,
+  );
+  const today = defineWorkflow({ name: "today", version: 1 }, async (ctx) => ctx.now());
+  const amber = await open(url, "amber", { workflows: [today], log: { lease: "8s" } });
+  await clockAhead("1 hour");
+  const realNow = Date.now;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => realNow() + 3_600_000);
+  try {
+    await expect
+      .poll(() => amber.runWorkflow(today), EVENTUALLY)
+      .toBeGreaterThan(realNow() + 3_000_000);
+    expect(JSON.stringify(lines)).not.toContain("is ahead");
+  } finally {
+    clock.mockRestore();
+  }
+});
+
 /** Starts a run that waits for a signal, and resolves when its step is committed. */
 async function startWaiter(runtime: WorkflowRuntime): Promise<void> {
   const run = await runtime.startWorkflow(waiter, null, { workflowId: "w" });
