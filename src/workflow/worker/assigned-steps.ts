@@ -89,6 +89,7 @@ export class AssignedSteps {
   #checkTimer: TimerHandle | null = null;
   #leaderless: TimerHandle | null = null;
   #onDrained: (() => void)[] = [];
+  #signingOff: Promise<void> | null = null;
   /** `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
   #stopped: "no" | "telling" | "over" = "no";
   /** Number of attempts that have not ended. */
@@ -443,7 +444,12 @@ export class AssignedSteps {
    * the end of the node would be lost, and the leader could not know that it never started. A request without reports asks for that, and
    * an empty response confirms it.
    */
-  async #signOff(): Promise<void> {
+  #signOff(): Promise<void> {
+    // A drain and the stop after it share the requests, so that none is left when the stop is over.
+    return (this.#signingOff ??= this.#requestSignOff().finally(() => (this.#signingOff = null)));
+  }
+
+  async #requestSignOff(): Promise<void> {
     const { group, link, scheduler } = this.#options;
     while (this.#asking !== null && this.#drains > 0 && this.#stopped !== "over") {
       const { term, leaderId, replicaId } = this.#asking;
