@@ -124,7 +124,8 @@ export class StepInterruptedError extends RaftworkError {
     interruptions,
     ...options
   }: { stepName: string; interruptions: number; cause?: unknown }) {
-    const often = interruptions === 1 ? "" : ` ${interruptions} times in a row`;
+    const by = options.cause === undefined ? "" : " by the shutdown of its node";
+    const often = interruptions === 1 ? by : ` ${interruptions} times in a row`;
     const causes =
       interruptions === 1
         ? ""

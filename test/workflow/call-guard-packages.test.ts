@@ -17,7 +17,7 @@ test.each([{ make: v4 }, { make: v7 }])(
   "uuid's $make.name is reported at the line that calls it",
   async ({ make }) => {
     await expect(run(() => make())).rejects.toThrow(
-      / through uuid at .*call-guard-packages\.test\.ts:\d+:\d+/,
+      / through uuid at .*call-guard-packages\.test\.ts:\d+:\d+.* or unguarded\(\)/,
     );
   },
 );

@@ -101,7 +101,8 @@ export class CallGuard {
     const { location, through } = caller;
     const { workflowId, runNumber, workflowName } = executor.run;
     const call = `${path === "Date" ? "new Date" : path}()${through}`;
-    const advice = NON_DETERMINISTIC_CALLS.get(path) ?? "";
+    const exemption = through === "" ? "" : ", or unguarded() if the result does not depend on it";
+    const advice = `${NON_DETERMINISTIC_CALLS.get(path)}${exemption}`;
     const error = new NonDeterministicCallError({ workflowName, call, location, advice });
     error.stack = `${error.name}: ${error.message}\n    at ${location}`;
     if (this.#blocks) {
