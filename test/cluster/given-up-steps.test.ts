@@ -94,6 +94,49 @@ test("an attempt that its node takes along when it leaves does not count", async
   ).toBe(2);
 });
 
+test.each([
+  { how: "closed", nodes: ["n1"] },
+  { how: "closed", nodes: NODES },
+  { how: "killed", nodes: ["n1"] },
+])(
+  "a step that resumes from its heartbeat leaves no gap in its stream when $nodes are $how",
+  async ({ how, nodes }) => {
+    const ROWS = 400;
+    const copy = async ({
+      stream,
+      heartbeat,
+      lastHeartbeat = 0,
+      abortSignal,
+    }: StepContext): Promise<void> => {
+      for (let row = Number(lastHeartbeat) + 1; row <= ROWS && !abortSignal.aborted; row += 1) {
+        await stream("rows").write(row);
+        heartbeat(row);
+        await pause(7);
+      }
+    };
+    const workflow = defineWorkflow({ name: "export", version: 1 }, async (ctx) =>
+      ctx.step("copy", copy, { heartbeatTimeout: 20 }),
+    );
+    const at = await openWithLeader({ seed: 1, nodes, workflows: [workflow] });
+    await at.wait(at.node("n1").startWorkflow(workflow, undefined, { workflowId: "e" }));
+    for (const round of range(5)) {
+      await at.advance(200 + 3 * round);
+      if (how === "closed") await deploy(at, nodes, 0);
+      else {
+        at.kill("n1");
+        await at.wait(at.start("n1"));
+      }
+    }
+    const rows = new Set<unknown>();
+    const read = async (): Promise<void> => {
+      for await (const part of at.node("n1").getRun("e").stream("rows"))
+        if (part.type === "chunk") rows.add(part.chunk);
+    };
+    await at.wait(read());
+    expect([...rows]).toEqual(range(ROWS));
+  },
+);
+
 /** A saga whose one step takes a minute in its first attempt. */
 function booking() {
   const keys: string[] = [];

@@ -1,7 +1,5 @@
 /** Keeps the latest heartbeat of one step on this node, and decides when it is written to the log. */
-import { encodePayload } from "../../model/values/payload-codec.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { ownCopy } from "../../util/slab.ts";
 import type { Operation } from "../execution/operation.ts";
 
 /** A heartbeat is written within this time, in ms. */
@@ -9,7 +7,6 @@ const WRITE_INTERVAL_MS = 5000;
 
 interface HeartbeatsOwner {
   readonly scheduler: Scheduler;
-  readonly payloadBytesMax: number;
 }
 
 /** The heartbeats of one step. */
@@ -31,14 +28,10 @@ export class Heartbeats {
     return this.#last;
   }
 
-  /**
-   * Records a heartbeat of an attempt on this node. With a heartbeat timeout it is written at once, at most twice per timeout.
-   * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored.
-   */
-  record(details: unknown, { name, work }: Operation): void {
-    const { scheduler, payloadBytesMax: limitBytes } = this.#owner;
-    const field = `the heartbeat of step ${JSON.stringify(name)}`;
-    this.keep(ownCopy(encodePayload(details, { field, limitBytes })));
+  /** Records a heartbeat of an attempt on this node. With a heartbeat timeout it is written at once, at most twice per timeout. */
+  record(payload: Uint8Array, { work }: Operation): void {
+    const { scheduler } = this.#owner;
+    this.keep(payload);
     const timeoutMs = work.type === "step" ? work.settings.heartbeatTimeoutMs : null;
     if (timeoutMs !== null && scheduler.now() - this.#writtenAt >= timeoutMs / 2) this.flush();
     else this.writeLater();

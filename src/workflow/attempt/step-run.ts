@@ -10,10 +10,11 @@ import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { orderedNumber } from "../../model/state/key-parts.ts";
-import { decodePayload } from "../../model/values/payload-codec.ts";
+import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
+import { ownCopy } from "../../util/slab.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import type { StepWork } from "../execution/operation.ts";
@@ -22,8 +23,8 @@ import { StepStreams, type StreamSink } from "./step-streams.ts";
 
 /** The task or worker that runs an attempt. */
 export interface StepRunOwner {
-  /** @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored. */
-  beat(attempt: StepRun, details: unknown): void;
+  /** Called for a heartbeat: at once with null, and with its details as a payload when they may be stored. */
+  beat(attempt: StepRun, details: Uint8Array | null): void;
   /** Returns the details of the latest heartbeat as a payload, or null. */
   heartbeatBefore(): Uint8Array | null;
 }
@@ -40,6 +41,7 @@ export interface StepCalls {
 /** The node that an attempt runs on. */
 export interface StepNode {
   readonly scheduler: Scheduler;
+  readonly payloadBytesMax: number;
   readonly group: number;
   readonly nodeId: string;
   readonly logger: Logger;
@@ -181,7 +183,15 @@ export class StepRun implements StepContext {
     this.#parts.heartbeat ??= (details) => {
       // Read the previous heartbeat before this attempt overwrites it.
       this.#heartbeatBefore();
-      this.#options.owner.beat(this, details);
+      if (this.#options.hasEnded) return;
+      const field = `the heartbeat of step ${JSON.stringify(this.name)}`;
+      const limitBytes = this.#options.node.payloadBytesMax;
+      const payload = ownCopy(encodePayload(details, { field, limitBytes }));
+      this.#options.owner.beat(this, null);
+      // An attempt that resumes from these details would skip the chunks that were lost.
+      const store = (): void => this.#options.owner.beat(this, payload);
+      if (this.streams === null) store();
+      else this.streams.afterChunks(store);
     };
     return this.#parts.heartbeat;
   }

@@ -45,6 +45,7 @@ const REFUSED_MAX = 100;
 interface BufferedChunk {
   readonly stream: string;
   readonly payload: Uint8Array;
+  onCommitted?: () => void;
 }
 
 /** A writer that waits for capacity. */
@@ -59,6 +60,8 @@ export class StepStreams {
   readonly #options: StepStreamsOptions;
   readonly #abortController = new AbortController();
   #buffer: BufferedChunk[] = [];
+  /** The newest chunk, until it is committed or discarded. */
+  #newest: BufferedChunk | null = null;
   #bytes = 0;
   /** Time at which the first buffered chunk was written. */
   #since = 0;
@@ -83,6 +86,12 @@ export class StepStreams {
   writer(name: string): StreamWriter {
     assertWellFormed(name, "stream: name");
     return { write: (chunk) => this.#write(name, chunk) };
+  }
+
+  /** Calls back when the chunks written so far are committed, unless a later callback is due with it. Never if they are discarded. */
+  afterChunks(callback: () => void): void {
+    if (this.#newest === null) callback();
+    else this.#newest.onCommitted = callback;
   }
 
   /** Called when the function has ended. Resolves when all chunks are committed, with an error that the step has not handled, or null. */
@@ -123,6 +132,7 @@ export class StepStreams {
     if (this.#buffer.length === 0) this.#since = sink.scheduler.now();
     const waiting = { stream, payload };
     this.#buffer.push(waiting);
+    this.#newest = waiting;
     this.#bytes += sizeOf(waiting);
     this.#commitSoon();
     return this.#bytes < COMMIT_BYTES ? Promise.resolve() : this.#waitForCapacity();
@@ -186,8 +196,11 @@ export class StepStreams {
     }
     this.#isCommitting = false;
     this.#committed += taken.length;
-    if (result === "written") this.#resume();
-    else if (result === "over") {
+    if (result === "written") {
+      if (this.#newest === taken.at(-1)) this.#newest = null;
+      taken.findLast(({ onCommitted }) => onCommitted)?.onCommitted?.();
+      this.#resume();
+    } else if (result === "over") {
       this.#isObsolete = true;
       this.#drop();
       this.#resume();
@@ -236,6 +249,7 @@ export class StepStreams {
   #drop(): void {
     this.#stopTimer();
     this.#buffer = [];
+    this.#newest = null;
     this.#bytes = 0;
   }
 

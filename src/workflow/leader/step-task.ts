@@ -298,12 +298,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else this.#fail(end.error, number);
   }
 
-  beat(step: StepRun, details: unknown): void {
+  beat(step: StepRun, details: Uint8Array | null): void {
     // Ignore heartbeats of an aborted attempt.
     const current = this.#attempt;
     if (!(current instanceof StepAttempt) || current.step !== step) return;
-    this.#heartbeats().record(details, this.operation);
-    current.beat();
+    if (details === null) current.beat();
+    else this.#heartbeats().record(details, this.operation);
   }
 
   heartbeatBefore(): Uint8Array | null {

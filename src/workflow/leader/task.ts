@@ -96,7 +96,6 @@ export interface Task {
 /** The part of the dispatcher that tasks use. */
 export interface TaskOwner extends StepNode {
   readonly random: Random;
-  readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
   readonly workers: Workers;
   /** Decides when a step may start. */

@@ -28,7 +28,6 @@ import { failedOutcome, stepOutcome } from "../leader/task.ts";
 /** Dependencies shared by all attempts. */
 export interface AttemptDependencies extends StepNode {
   readonly random: Random;
-  readonly payloadBytesMax: number;
 }
 
 /** The leader that assigned an attempt. */
@@ -241,12 +240,12 @@ export class AssignedAttempt implements AttemptOwner {
 
   // ---- StepRunOwner
 
-  beat(step: StepRun, details: unknown): void {
+  beat(step: StepRun, details: Uint8Array | null): void {
     const current = this.#attempt;
     const operation = this.#operation;
     if (current?.step !== step || operation === null) return;
-    this.#heartbeatsOf().record(details, operation);
-    current.beat();
+    if (details === null) current.beat();
+    else this.#heartbeatsOf().record(details, operation);
   }
 
   heartbeatBefore(): Uint8Array | null {
