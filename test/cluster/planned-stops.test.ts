@@ -112,6 +112,20 @@ test.each(["leader", "others"] as const)(
   },
 );
 
+test("a transfer without a drain loses no step, wherever it is in its start", async () => {
+  const steps = await StepsWorld.open();
+  const { cluster, many } = steps;
+  for (let tenths = 0; tenths < 40; tenths += 4) {
+    await cluster.advance(200);
+    const leader = cluster.node(steps.leader);
+    const ended = leader.runWorkflow(many, { count: 1, ms: 50, options: ONCE }).catch(String);
+    await cluster.advance(tenths / 10);
+    await cluster.wait(leader.cluster.transfer({ drain: 0 }));
+    expect(await cluster.wait(ended)).toMatchObject([{ attempt: 1 }]);
+  }
+  await cluster.close();
+});
+
 test.each([
   { what: "blocks its worker", hasStarted: true },
   { what: "waits for a blocked worker", hasStarted: false },
@@ -131,12 +145,17 @@ test.each([
   const { ended } = await steps.start({ count: 1, ms: 4000, options });
   await cluster.advance(100);
   block();
-  await cluster.wait(cluster.node(leader).cluster.transfer({ to, drain: "1s" }));
+  // The leader has a request to that worker in flight, so this one is not sent.
+  await cluster.advance(1100);
+  const next = await steps.start({ count: 1, ms: 1, options }, "next");
+  await cluster.advance(20);
+  await cluster.wait(cluster.node(leader).cluster.transfer({ to, drain: 100 }));
   await cluster.advance(3000);
   free.resolve();
   reports.mockRestore();
   expect(await cluster.wait(ended)).toMatchObject([{ nodeId: worker, attempt: 1 }]);
-  expect(steps.calls).toHaveLength(1);
+  expect(await cluster.wait(next.ended)).toMatchObject([{ nodeId: worker, attempt: 1 }]);
+  expect(steps.calls).toHaveLength(2);
   await cluster.close();
 });
 

@@ -3,7 +3,7 @@ import type { PendingOperation } from "../../machine/effects.ts";
 import type { Command } from "../../model/commands/command.ts";
 import type { ProposalOutcome } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { refOf, type Task, type TaskOwner } from "./task.ts";
+import { refOf, type Task } from "./task.ts";
 
 /**
  * Whether a step has an attempt that has started and has no result. `known` is its row in the state. Pass its `task` if that has started,
@@ -47,26 +47,18 @@ export function startWithdrawal({ slot, operation }: Task): Command {
 }
 
 /** The result of recording a start. `paused`: the run was paused first. */
-export type StartResult = "recorded" | "paused" | "termEnded";
+type StartResult = "recorded" | "paused" | "termEnded";
 
-/** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
-export function recordAttemptStart(
-  task: Task,
-  owner: TaskOwner,
-  {
-    settled,
-    ...attempt
-  }: { attempt: number; interrupted: boolean; settled: (result: StartResult) => void },
-): void {
-  const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
-  owner.propose({ type: "StepAttemptStarted", ...command }, task, {
-    proposalSettled: (outcome) => {
-      settled(startResultOf(outcome));
-    },
-  });
+/** Returns the record of an attempt's start. The attempt runs only after that is applied. */
+export function startRecord(
+  { slot, operation }: Task,
+  attempt: number,
+  interrupted: boolean,
+): Command {
+  return { type: "StepAttemptStarted", ...refOf(slot), key: operation.key, attempt, interrupted };
 }
 
-function startResultOf(outcome: ProposalOutcome): StartResult {
+export function startResultOf(outcome: ProposalOutcome): StartResult {
   if (outcome.type !== "committed") return "termEnded";
   const { result } = outcome;
   return result.type === "ignored" && result.reason === "paused" ? "paused" : "recorded";

@@ -44,8 +44,8 @@ import { pauseRunOf } from "./step-pause.ts";
 import {
   hasStarted,
   notStartedNote,
-  recordAttemptStart,
-  type StartResult,
+  startRecord,
+  startResultOf,
   startWithdrawal,
 } from "./step-start.ts";
 import { type LostAttempt, StepStop } from "./step-stop.ts";
@@ -87,7 +87,7 @@ type TaskState =
 const ENTERED_FROM: Readonly<Record<Exclude<TaskState, "abandoned">, readonly TaskState[]>> = {
   ready: ["paused", "recordingStart", "running", "retryDelay"],
   paused: ["ready", "recordingStart"],
-  recordingStart: ["ready", "running"],
+  recordingStart: ["ready", "running", "recordingStart"],
   running: ["ready"],
   pausingRun: ["running"],
   retryDelay: ["ready", "running", "pausingRun"],
@@ -220,13 +220,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   markNotStarted(): void {
-    const isFirstRecorded = this.#start === "recorded" && this.attempts === 1;
-    // The next leader would count a first attempt whose start is recorded as interrupted.
-    if (this.#state === "ready" && isFirstRecorded) {
-      this.#start = "none";
-      this.attempts = 0;
-      this.#becomeWithdrawing(startWithdrawal(this));
-    }
+    if (this.#state === "ready") this.#maybeWithdrawStart();
     if (!this.#isBeforeAttempt || !this.#needsNote()) return;
     this.#start = "markedNotStarted";
     this.#hasRows = true;
@@ -310,10 +304,18 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#beats?.last ?? this.#owner.recordOf(this)?.lastHeartbeat ?? null;
   }
 
-  save(): Promise<unknown> | undefined {
+  async save(): Promise<void> {
+    const attempt = this.#attempt;
+    if (attempt instanceof RemoteAttempt && !attempt.isMaybeThere) attempt.lost();
+    const isAboutToStart = this.#state === "recordingStart" && this.#notesInFlight === 0;
+    if (isAboutToStart) this.#maybeWithdrawStart();
     this.maybeLongRunning(0);
     if (this.#attempt instanceof StepAttempt) this.#beats?.flush();
-    return this.#stored;
+    const stored = this.#stored;
+    await stored;
+    // The record of a start is followed by its withdrawal.
+    const isRecorded = isAboutToStart && this.#start === "recorded" && this.attempts === 1;
+    if (!this.hasEnded && (isRecorded || stored !== this.#stored)) await this.save();
   }
 
   giveUp(reason: Error): void {
@@ -406,11 +408,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #proposeNote(command: Command, settled: (outcome: ProposalOutcome) => void): void {
     this.#notesInFlight += 1;
     this.#owner.attemptStartRecorded(this);
-    this.#owner.propose(command, this, {
-      proposalSettled: (outcome) => {
-        this.#notesInFlight -= 1;
-        settled(outcome);
-      },
+    this.#store(command, (outcome) => {
+      this.#notesInFlight -= 1;
+      settled(outcome);
     });
   }
 
@@ -454,11 +454,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   /** Proposes a command that the next leader needs, and that `save` waits for. */
-  #store(command: Command, owner: ProposalOwner = NO_OWNER): void {
+  #store(command: Command, settled?: (outcome: ProposalOutcome) => void): void {
     this.#hasRows = true;
     this.#stored = new Promise<void>((resolve) => {
       const proposalSettled = (outcome: ProposalOutcome): void => {
-        owner.proposalSettled(outcome);
+        settled?.(outcome);
         resolve();
       };
       this.#owner.propose(command, this, { proposalSettled });
@@ -525,7 +525,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const isKnown = owner.knownLevel >= LEVELS.uncountedAttempts;
     const uncounted = (isKnown && !isAtMostOnce && isUncounted(failure)) || undefined;
     const command = { ...ref, ...failed, uncounted, tookMs: reportedDuration(this.#tookMs, owner) };
-    this.#store({ type: "StepAttemptFailed", ...command }, this);
+    this.#store({ type: "StepAttemptFailed", ...command }, (outcome) =>
+      this.proposalSettled(outcome),
+    );
   }
 
   #fail(cause: unknown, attempts: number): void {
@@ -557,9 +559,9 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
 
   #becomeRecordingStart(attempt: number, interrupted: boolean): void {
     this.#become("recordingStart");
-    this.#hasRows = true;
     this.#owner.attemptStartRecorded(this);
-    const settled = (result: StartResult): void => {
+    this.#store(startRecord(this, attempt, interrupted), (outcome) => {
+      const result = startResultOf(outcome);
       if (result === "termEnded") this.#becomeAbandoned();
       if (this.#state === "abandoned" || result === "paused") this.#owner.attemptSettled(this);
       if (this.hasEnded) return;
@@ -567,12 +569,19 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#start = "recorded";
       this.attempts = attempt;
       this.#owner.inTurn(this, () => {
-        if (this.#state !== "recordingStart") return;
+        if (this.#state !== "recordingStart" || this.#start !== "recorded") return;
         this.#become("ready");
         this.start();
       });
-    };
-    recordAttemptStart(this, this.#owner, { attempt, interrupted, settled });
+    });
+  }
+
+  /** Withdraws the record of a first attempt that has not started. The next leader would count it as interrupted. */
+  #maybeWithdrawStart(): void {
+    if (this.#start !== "recorded" || this.attempts !== 1) return;
+    this.#start = "none";
+    this.attempts = 0;
+    this.#becomeWithdrawing(startWithdrawal(this));
   }
 
   /** Withdraws a record of an attempt that has not started. */

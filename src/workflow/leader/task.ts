@@ -80,7 +80,7 @@ export interface Task {
   /** Lets an attempt that is at least this old outlive this term. Called periodically. Only steps have it. */
   maybeLongRunning?(afterMs: number): void;
   /** Writes what the next leader needs to continue the attempt: its worker and its heartbeat. Resolves at the commit. Only steps have it. */
-  save?(): Promise<unknown> | undefined;
+  save?(): Promise<void>;
   /** Aborts an attempt that the leader runs itself, and records that. Only steps have it. */
   giveUp?(reason: Error): void;
   /** Adopts the same operation as recreated by another executor. */
