@@ -115,7 +115,7 @@ test.each(["fake open real close", "fake open close real", "open fake real close
     if (action === "close") await runtime.close();
     if (at === 1) expect(await runtime.runWorkflow(invoice)).toEqual([5000, 5000]);
   }
-  expect(calls).toEqual(["crypto.randomUUID()", "Date.now()", "new Date()"]);
+  expect(calls).toEqual(["crypto.randomUUID()", "Date.now()"]);
   expect(globals()).toEqual(before);
 });
 `;

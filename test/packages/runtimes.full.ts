@@ -56,7 +56,7 @@ const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx) => {
   ids.push(v4());
   await ctx.sleep("10ms");
   ctx.logger.info({}, "slept");
-  ids.push(new Date());
+  ids.push(Date.now());
   return ids.length;
 });
 const stamp = () => void Date.now();
@@ -76,7 +76,7 @@ test.each([["Node", ["node"]], ...ENGINES] as const)(
     // Deno does not update names that were imported from node:crypto. Bun drops the frame of a tail call.
     const named = name === "Deno" ? "" : "5 crypto.randomUUID()\n";
     const through = name === "Bun" ? "" : " through uuid";
-    expect(printed).toBe(`${named}7 crypto.randomUUID()${through}\n10 new Date()\n3 true\n`);
+    expect(printed).toBe(`${named}7 crypto.randomUUID()${through}\n10 Date.now()\n3 true\n`);
   },
   120_000,
 );

@@ -39,6 +39,7 @@ export function watchGlobals(watcher: CallWatcher, withDate: boolean): () => voi
   const watch = watchOfProcess();
   watch.watcher = watcher;
   const undos = FUNCTIONS.map((path) => wrap(watch, globalThis, path));
+  if (!watch.hasCrypto) undos.push(...wrapCrypto(watch));
   if (withDate) undos.push(keepDateIdentity(wrap(watch, globalThis, ["Date"])));
   return () => {
     if (watch.watcher === watcher) watch.watcher = null;
@@ -46,14 +47,18 @@ export function watchGlobals(watcher: CallWatcher, withDate: boolean): () => voi
   };
 }
 
-/** Wraps the functions of `node:crypto`, unless a built-in module is mocked: the mock would stay in the names that were imported from it. */
+/** Wraps the functions of `node:crypto` for good, unless a built-in module is mocked: the mock would stay in the names that were imported from it. */
 export function watchCrypto(): void {
   const watch = watchOfProcess();
   if (watch.hasCrypto || hasMockedModule()) return;
   watch.hasCrypto = true;
-  for (const name of ["randomUUID", "randomBytes", "randomInt"])
-    wrap(watch, { crypto }, ["crypto", name]);
+  wrapCrypto(watch);
   syncBuiltinESMExports();
+}
+
+function wrapCrypto(watch: Watch): (() => void)[] {
+  const names = ["randomUUID", "randomBytes", "randomInt"];
+  return names.map((name) => wrap(watch, { crypto }, ["crypto", name]));
 }
 
 function hasMockedModule(): boolean {
