@@ -147,8 +147,10 @@ async function leaveCluster(
   const { group, replica, scheduler, nodeId, abortSignal } = dependencies;
   const { members } = group.members();
   if (members.every((member) => member.nodeId === nodeId)) throw new LastMemberError({ nodeId });
+  const drainEnd = scheduler.now() + drainMs;
   await group.drain(drainMs, true);
-  const deadline = scheduler.now() + timeoutMs;
+  // Recording the steps that are left needs a quorum too, so it counts towards the timeout.
+  const deadline = Math.min(scheduler.now(), drainEnd) + timeoutMs;
   try {
     await transferToVoter({ replica, scheduler });
     await removeItself(dependencies, deadline - scheduler.now());

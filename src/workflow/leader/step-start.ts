@@ -58,6 +58,7 @@ export function startRecord(
   return { type: "StepAttemptStarted", ...refOf(slot), key: operation.key, attempt, interrupted };
 }
 
+/** Returns what the outcome of a `startRecord` means for its attempt. */
 export function startResultOf(outcome: ProposalOutcome): StartResult {
   if (outcome.type !== "committed") return "termEnded";
   const { result } = outcome;
