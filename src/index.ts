@@ -261,8 +261,8 @@ export {
 } from "./transport/wire.ts";
 /** A broken invariant: a bug in Raftwork, never an operating error. */
 export { InvariantError } from "./util/assert.ts";
-/** Milliseconds, or a number with a unit. */
 export { unguarded } from "./util/async-context.ts";
+/** Milliseconds, or a number with a unit. */
 export type { ByteSize } from "./util/byte-text.ts";
 export type { Duration } from "./util/duration.ts";
 /** The logger interface of a runtime. */

@@ -462,8 +462,8 @@ export class Workers {
     if (oldest === undefined || typeof oldest.runOn === "string") return;
     const { runOn, task } = oldest;
     const workers = [this.#local, ...this.#others.values()];
-    const isOpen = [...this.#others.values()].some(({ isUnknown }) => isUnknown);
-    if (isOpen || workers.some((worker) => worker.hasLabel(runOn.label))) {
+    const isAnyUnknown = [...this.#others.values()].some(({ isUnknown }) => isUnknown);
+    if (isAnyUnknown || workers.some((worker) => worker.hasLabel(runOn.label))) {
       waiting.hopelessSince = null;
       return;
     }
