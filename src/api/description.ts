@@ -127,6 +127,8 @@ export interface PendingOperation {
   readonly kind: string;
   /** Number of failed attempts; 0 for operations other than steps. */
   readonly attempt: number;
+  /** How many of them do not count, such as waits and attempts that `close()` has aborted. Absent if all count. */
+  readonly uncountedAttempts?: number | undefined;
   /** Machine time in ms of the next attempt, or at which a timer is due; null if neither applies. */
   readonly nextAttemptAt: number | null;
   /** Error of the last failed attempt. */

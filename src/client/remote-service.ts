@@ -255,10 +255,11 @@ export class RemoteService implements api.WorkflowService {
     const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
     this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
     const pendingOperations = run.pendingOperations.map(
-      ({ key, kind, attempt, nextAttemptAt, lastError, waitingFor }) => ({
+      ({ key, kind, attempt, uncountedAttempts, nextAttemptAt, lastError, waitingFor }) => ({
         key,
         kind,
         attempt,
+        ...(uncountedAttempts && { uncountedAttempts }),
         nextAttemptAt,
         lastError,
         ...(waitingFor && { waitingFor }),

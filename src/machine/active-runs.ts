@@ -491,8 +491,13 @@ interface ReadonlyRuns extends Iterable<ActiveRun> {
   has(run: ActiveRun): boolean;
 }
 
+/** Returns the number of a step's failed attempts that count. */
+export function countedAttempts(operation: PendingOperation | undefined): number {
+  return (operation?.attempt ?? 0) - (operation?.progress?.uncounted ?? 0);
+}
+
 function isTroubled(operation: PendingOperation | undefined): boolean {
-  return (operation?.attempt ?? 0) - (operation?.progress?.uncounted ?? 0) >= TROUBLED_ATTEMPTS;
+  return countedAttempts(operation) >= TROUBLED_ATTEMPTS;
 }
 
 function hasTrouble(run: ActiveRun): boolean {

@@ -307,6 +307,8 @@ export interface OperationState {
   readonly deadline: number | null;
   /** Failed attempts so far. */
   readonly attempt: number;
+  /** Number of those that do not count. @defaultValue 0 */
+  readonly uncounted?: number | undefined;
   readonly lastFailure: Failure | null;
   /** Newest attempt recorded as started and not as failed; 0 for none. */
   readonly startedAttempt: number;

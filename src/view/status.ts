@@ -190,12 +190,9 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   const operations = pendingOperations.filter(
     ({ key, kind }) => kind === "canStart" || (!key.startsWith("$") && !WRITE_KINDS.has(kind)),
   );
-  const [worst] = operations
-    .filter(({ attempt }) => attempt > 0)
-    .sort((one, other) => other.attempt - one.attempt);
+  const [worst] = worstFirst(operations.filter(({ attempt }) => attempt > 0));
   if (run.isHeld === true) return { mark: "waits", text: heldText(operations), cause: null };
-  // Only the node knows how many of the attempts count.
-  if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS && run.needsLook !== null) {
+  if (worst !== undefined && failuresOf(worst) >= ATTENTION_AFTER_ATTEMPTS) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
   }
   if (run.deadLetters !== undefined) {
@@ -229,11 +226,25 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   return { mark: "waits", text: waitText(operations, now), cause: null };
 }
 
-function failingText({ key, attempt, nextAttemptAt }: PendingOperation, now: number): string {
-  const failed = `${operationName(key).name} failed ${timesText(attempt)}`;
-  return nextAttemptAt === null || nextAttemptAt <= now
-    ? `${failed}, retrying now`
-    : `${failed}, retrying in ${lengthText(nextAttemptAt - now)}`;
+function failuresOf({ attempt, uncountedAttempts = 0 }: PendingOperation): number {
+  return attempt - uncountedAttempts;
+}
+
+/** Sorts operations by their failed attempts that count, the most first. */
+export function worstFirst<T extends PendingOperation>(operations: readonly T[]): T[] {
+  return [...operations].sort(
+    (one, other) => failuresOf(other) - failuresOf(one) || other.attempt - one.attempt,
+  );
+}
+
+function failingText(step: PendingOperation, now: number): string {
+  const { name } = operationName(step.key);
+  const leftMs = (step.nextAttemptAt ?? now) - now;
+  const when = leftMs > 0 ? `in ${lengthText(leftMs)}` : "now";
+  const failures = failuresOf(step);
+  return failures === 0
+    ? `Retrying ${name} ${when}`
+    : `${name} failed ${timesText(failures)}, retrying ${when}`;
 }
 
 function heldText(operations: readonly PendingOperation[]): string {

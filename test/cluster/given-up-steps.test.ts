@@ -220,6 +220,32 @@ test("only attempts that count make a run need attention, also after a restart",
   expect(reasons).toEqual([null, null, null, null, null, "retrying"]);
 });
 
+test("the cause of a run is the step that fails, not one that has waited more often", async () => {
+  const wait = (): never => {
+    throw new RetryAfter("1s", { usesAttempt: false });
+  };
+  const charge = (): never => {
+    throw new Error("declined");
+  };
+  const workflow = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+    Promise.all([
+      ctx.step("post", wait),
+      ctx.step("charge", charge, { retry: { initialInterval: "4s", maximumAttempts: 9 } }),
+    ]),
+  );
+  const at = await openWithLeader({ seed: 1, nodes: ["n1"], workflows: [workflow] });
+  const run = await at.wait(at.node("n1").startWorkflow(workflow));
+  await at.advance(20_000);
+  const { rootCause, pendingOperations } = await at.wait(run.describe());
+  expect(rootCause).toBe("Error: declined");
+  const [post, charged] = ["post", "charge"].map((name) =>
+    pendingOperations.find(({ key }) => key.includes(name)),
+  );
+  expect(post?.attempt).toBeGreaterThan(10);
+  expect(post?.uncountedAttempts).toBe(post?.attempt);
+  expect(charged).not.toHaveProperty("uncountedAttempts");
+});
+
 test("beside a member of 0.4.0, a stop and a wait propose nothing that it does not know", async () => {
   const commandLevels = { known: 5, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
   const { state, workflow } = pollers();

@@ -72,6 +72,23 @@ describe("run status", () => {
       { pendingOperations: [{ ...failing, attempt: 1 }] },
     ],
     [
+      "waits: Retrying book in 8 s",
+      { pendingOperations: [{ ...failing, attempt: 5, uncountedAttempts: 5 }] },
+    ],
+    [
+      "waits: book failed once, retrying in 8 s",
+      { pendingOperations: [{ ...failing, attempt: 5, uncountedAttempts: 4 }] },
+    ],
+    [
+      "look: book failed 3 times, retrying in 8 s",
+      {
+        pendingOperations: [
+          { ...failing, key: "step:poll#0", attempt: 9, uncountedAttempts: 9 },
+          { ...failing, attempt: 3 },
+        ],
+      },
+    ],
+    [
       "look: book failed 4 times, retrying in 8 s",
       { pendingOperations: [{ ...failing, attempt: 4 }] },
     ],

@@ -85,6 +85,7 @@ const pendingOperation: v.GenericSchema<PendingOperationAnswer> = v.object({
   key: v.string(),
   kind: v.string(),
   attempt: v.number(),
+  uncountedAttempts: v.optional(v.number()),
   nextAttemptAt: nullableNumber,
   lastError: nullableText,
   waitingFor: v.optional(v.picklist(STEP_WAITS)),

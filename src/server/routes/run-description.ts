@@ -22,6 +22,7 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import { readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { operationName } from "../../view/operation-name.ts";
+import { worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { ApprovalSearch, approvalsIn, messagesOfRun, withApprovals } from "../reads/questions.ts";
@@ -147,7 +148,7 @@ function currentFailure(node: ServedNode, run: RunView, summary: RunStatusSummar
   if (summary.status === "failed") return failureInEvent(reader.lastCommand(run));
   const blockedBy = summary.waitingFor === "blocked" ? reader.blockedBy(run) : null;
   if (blockedBy !== null) return failureOf(blockedBy);
-  const [worst] = summary.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
+  const [worst] = worstFirst(summary.pendingOperations);
   return worst === undefined
     ? null
     : (reader.state.machine.operation(run, worst.key)?.lastFailure ?? null);

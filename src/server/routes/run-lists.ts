@@ -18,7 +18,7 @@ import type { RunConditions } from "../../model/run-query.ts";
 import type { CountBy, CountRequest } from "../../model/run-tally.ts";
 import { isRoundedInteger, parseJson } from "../../util/json-text.ts";
 import { parseSearch } from "../../util/search-text.ts";
-import { summarizeStatus } from "../../view/status.ts";
+import { summarizeStatus, worstFirst } from "../../view/status.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import type { RunShapes } from "../reads/histories.ts";
@@ -225,9 +225,6 @@ function parseGrouping(by: string | undefined): CountBy {
 /** Returns the row of a run at the time `now`. */
 export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: number): RunRow {
   const { group: _group, leaderNodeId: _leader, ...summary } = runStatus;
-  const worstFirst = runStatus.pendingOperations.toSorted(
-    (one, other) => other.attempt - one.attempt,
-  );
   const isHeld = runStatus.status === "running" && node.core.group.hold !== null ? true : undefined;
   const { reader } = node.core.group;
   const hasFailed = summary.status === "failed" || summary.status === "timedOut";
@@ -240,7 +237,7 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
     ...(isHeld && { isHeld }),
     isNewest: reader.isNewest(runStatus),
     standing: summarizeStatus({ ...runStatus, isHeld }, now).text,
-    pendingOperations: worstFirst.slice(0, PENDING_MAX),
+    pendingOperations: worstFirst(runStatus.pendingOperations).slice(0, PENDING_MAX),
   };
 }
 

@@ -17,6 +17,7 @@ import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { CauseAnswer } from "../../view/causes.ts";
 import { operationName } from "../../view/operation-name.ts";
+import { worstFirst } from "../../view/status.ts";
 import type { ServedNode } from "../base/served-node.ts";
 
 /** A run's name and its position in lists. */
@@ -249,7 +250,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const run = core.group.reader.statusSummary(name);
   if (run === null || run.needsLook === null || run.needsLook === "failed") return null;
   const { workflowId, runNumber, workflowName, startedAt, needsLook: reason } = run;
-  const [worst] = run.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
+  const [worst] = worstFirst(run.pendingOperations);
   const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
   const owed =
     reason === "compensation" ? core.group.reader.findRun(workflowId, runNumber)?.owed : [];

@@ -6,7 +6,8 @@
  */
 
 import type { LookCounts, LookReason } from "../../api/description.ts";
-import type { ActiveRun } from "../../machine/effects.ts";
+import { countedAttempts } from "../../machine/active-runs.ts";
+import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { debtOf } from "../../machine/owed.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
@@ -199,14 +200,14 @@ export class NeedsAttention {
     }
   }
 
-  /** Returns the last failure of the operation with the most attempts. */
+  /** Returns the last failure of the operation with the most attempts that count. */
   #newestFailure(run: RunView): Failure | null {
     const { machine } = this.#options;
-    let worst: { readonly key: string; readonly attempt: number } | null = null;
+    let worst: PendingOperation | undefined;
     for (const operation of machine.pendingOperations(run)) {
-      if (operation.attempt > (worst?.attempt ?? 0)) worst = operation;
+      if (countedAttempts(operation) > countedAttempts(worst)) worst = operation;
     }
-    return worst === null ? null : (machine.operation(run, worst.key)?.lastFailure ?? null);
+    return worst === undefined ? null : (machine.operation(run, worst.key)?.lastFailure ?? null);
   }
 }
 

@@ -587,6 +587,7 @@ export class RunReader {
         key,
         kind: isOfGraph && GATE.test(key) ? "canStart" : kindOf(key),
         attempt: state?.attempt ?? 0,
+        ...(state?.uncounted && { uncountedAttempts: state.uncounted }),
         nextAttemptAt: state?.deadline ?? null,
         lastError: state?.lastFailure?.message ?? null,
       };
