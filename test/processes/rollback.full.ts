@@ -27,7 +27,10 @@ function effectsFile(): string {
 
 /** What a rollback must bring back. */
 function standing({ workflowId, status, blockedBy, pendingOperations }: RunDescription): unknown {
-  const waits = pendingOperations.map(({ key, nextAttemptAt }) => [key, nextAttemptAt]);
+  const waits = pendingOperations
+    // Releases up to 0.3.0 list the condition on which a graph waits for its nodes.
+    .filter(({ key }) => !(workflowId.startsWith("graph-") && key === "condition#0"))
+    .map(({ key, nextAttemptAt }) => [key, nextAttemptAt]);
   return { workflowId, status, blockedBy, waits };
 }
 
