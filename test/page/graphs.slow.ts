@@ -74,9 +74,9 @@ test.each([
     await state.getByText("We opened two shops.").waitFor();
     await page.evaluate(() => scrollTo(0, 0));
     await expectInView(/^review, waiting/);
-    expect(await page.locator(".status-banner").innerText()).toMatch(
-      /^Waiting for signal verdict, \d d left$/,
-    );
+    await expect
+      .poll(() => page.locator(".status-banner").innerText(), { timeout: 20_000 })
+      .toMatch(/^Waiting for signal verdict, \d d left$/);
     await check(page, "review");
 
     await button('read {"page":2} done').click();
