@@ -9,7 +9,7 @@ function never(): boolean {
 
 /** A queue of values. */
 export class Fifo<T> {
-  #values: T[] = [];
+  #values: (T | undefined)[] = [];
   /** Number of removed values at the front of the array. */
   #removed = 0;
 
@@ -34,6 +34,8 @@ export class Fifo<T> {
   take(): T | undefined {
     const first = this.first;
     if (this.size === 0) return undefined;
+    // In a long queue, the slot would keep the value alive for long.
+    this.#values[this.#removed] = undefined;
     this.#removed += 1;
     if (this.#removed >= REMOVED_MAX && this.#removed * 2 >= this.#values.length) {
       this.#values = this.#values.slice(this.#removed);
