@@ -246,6 +246,22 @@ test("the cause of a run is the step that fails, not one that has waited more of
   expect(charged).not.toHaveProperty("uncountedAttempts");
 });
 
+test("a run that is paused because a step has waited too long has that wait as its cause", async () => {
+  const wait = (): never => {
+    throw new RetryAfter("1s", { usesAttempt: false });
+  };
+  const workflow = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+    ctx.step("post", wait, { retry: { maximumDuration: "5s", whenExhausted: "pause" } }),
+  );
+  const at = await openWithLeader({ seed: 1, nodes: ["n1"], workflows: [workflow] });
+  const run = await at.wait(at.node("n1").startWorkflow(workflow));
+  await at.advance(20_000);
+  expect(await at.wait(run.describe())).toMatchObject({
+    needsLook: "paused",
+    rootCause: "RetryAfter: Try again in 1000 ms",
+  });
+});
+
 test("beside a member of 0.4.0, a stop and a wait propose nothing that it does not know", async () => {
   const commandLevels = { known: 5, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
   const { state, workflow } = pollers();

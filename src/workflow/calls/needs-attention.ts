@@ -205,7 +205,9 @@ export class NeedsAttention {
     const { machine } = this.#options;
     let worst: PendingOperation | undefined;
     for (const operation of machine.pendingOperations(run)) {
-      if (countedAttempts(operation) > countedAttempts(worst)) worst = operation;
+      // Waits alone can pause a run, by its step's `maximumDuration`.
+      const lead = countedAttempts(operation) - countedAttempts(worst);
+      if ((lead || operation.attempt - (worst?.attempt ?? 0)) > 0) worst = operation;
     }
     return worst === undefined ? null : (machine.operation(run, worst.key)?.lastFailure ?? null);
   }
