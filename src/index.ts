@@ -243,6 +243,8 @@ export type { ValueType } from "./model/values/value-types.ts";
 export type { RestoreOptions } from "./runtime/backup.ts";
 export type { ExternalLog } from "./runtime/log-option.ts";
 export type { EncryptionOptions, KeyRing } from "./runtime/options/encryption-options.ts";
+/** The logger interface of a runtime. */
+export type { TextLogger } from "./runtime/options/user-logger.ts";
 /** Options of a runtime. */
 export type { RuntimeOptions } from "./runtime/options.ts";
 /** A node that runs workflows. */
@@ -265,5 +267,4 @@ export { unguarded } from "./util/async-context.ts";
 /** Milliseconds, or a number with a unit. */
 export type { ByteSize } from "./util/byte-text.ts";
 export type { Duration } from "./util/duration.ts";
-/** The logger interface of a runtime. */
 export type { Logger } from "./util/logger.ts";

@@ -4,10 +4,12 @@
  * A prompt's files never enter the history. A generated file does, unless `saveFile` stores it: then the history has an empty file with its
  * URL in `providerMetadata.raftwork.url`. A file part with a URL would not do, because the SDK downloads those in the workflow function.
  */
+
 import type { StepContext } from "../api/context.ts";
 import { describeValue } from "../api/options.ts";
 import type { InnerClient } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { caught } from "../util/logger.ts";
 import type { ContentPart, ModelCall, PromptMessage, SupportedUrls } from "./model-spec.ts";
 
 /** Downloads a file. The SDK's `createDownload()` returns such a function. */
@@ -198,7 +200,7 @@ export class GeneratedFiles {
     } catch (error) {
       if (this.#options.download !== undefined || abortSignal.aborted) throw error;
       logger.warn(
-        { err: error },
+        caught(error),
         "cannot download a generated file within the step: pass `download` to ai.model",
       );
       return part;

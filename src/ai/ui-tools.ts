@@ -2,7 +2,9 @@
  * Connects a run's models and tools for the UI stream. The SDK tells a model neither which tools are dynamic nor what they returned (only what
  * `toModelOutput` made of it), and it does not tell a tool which model called it. Nothing here affects the history.
  */
+
 import type { StepContext } from "../api/context.ts";
+import { caught } from "../util/logger.ts";
 import { definedFields, type ModelResponse } from "./model-spec.ts";
 
 /** The fields of a tool that UI messages depend on. */
@@ -90,7 +92,7 @@ export class ToolOutputWriter {
       await step.stream(this.#stream).write(JSON.parse(json));
     } catch (error) {
       // The tool has had its effect and must not be retried for this. The next model step writes what the model reads instead.
-      step.logger.warn({ err: error }, "cannot write the output of a tool to the stream");
+      step.logger.warn(caught(error), "cannot write the output of a tool to the stream");
     }
   }
 }

@@ -34,6 +34,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["encryption.refreshInterval", "duration"],
   ["logLevel", "choice"],
   ["logFormat", "choice"],
+  ["redactErrors", "switch"],
   ["replay", "choice"],
   ["nonDurableAwait", "choice"],
   ["verifyDeterminism", "choice"],

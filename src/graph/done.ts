@@ -1,4 +1,5 @@
 /** The executions that a graph has to undo. */
+import { caught } from "../util/logger.ts";
 import type { AnyGraphNode } from "./graph-plan.ts";
 import type { GraphRunContext } from "./node-context.ts";
 
@@ -26,7 +27,7 @@ export async function undoByRules1(ctx: GraphRunContext, done: readonly Done[]):
             await node.compensate?.(step, { config, data });
           });
         } catch (error) {
-          ctx.logger.error({ err: error, nodeName }, "compensation of a graph node failed");
+          ctx.logger.error({ ...caught(error), nodeName }, "compensation of a graph node failed");
         }
       }
     },

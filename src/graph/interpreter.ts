@@ -14,7 +14,7 @@ import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../error
 import { nameProblem } from "../model/base/names.ts";
 import { UNDOES_EARLIER } from "../model/commands/call-facts.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import type { Logger } from "../util/logger.ts";
+import { caught, type Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import { type Done, undoByRules1 } from "./done.ts";
 import { GraphChanges } from "./graph-changes.ts";
@@ -295,7 +295,7 @@ export class Interpreter {
       for (const gate of this.#gates.values()) gate.abort();
       return continued;
     } catch (error) {
-      this.#ctx.logger.warn({ err: error }, "the graph cannot continue as new");
+      this.#ctx.logger.warn(caught(error), "the graph cannot continue as new");
       const { historyRatio, rules } = this.#support;
       this.#renewsFrom = rules.undoesLargeGraphs ? historyRatio + RETRY_RATIO : Infinity;
       if (rules.undoesLargeGraphs && historyRatio >= UNDO_RATIO && done.length > 0)
@@ -704,7 +704,7 @@ export class Interpreter {
       item.state = "dead";
       this.#noteDeadLetters();
       this.#ctx.logger.warn(
-        { id: item.id, err: error },
+        { id: item.id, ...caught(error) },
         "a graph node failed; waiting for retryNode",
       );
     } else {

@@ -29,6 +29,10 @@ const STACK_BYTES = 4096;
 /** Upper bound of the tags and lengths of one encoded failure. */
 const OVERHEAD_BYTES = 40;
 
+/** Stands for a credential. */
+export const REDACTED = "[redacted]";
+const SECRET_HEADER = /^(?:(?:proxy-)?authorization|cookie|x-api-key)$/i;
+
 const NO_FIELDS: Uint8Array = new Uint8Array(0);
 const CUT = "…";
 
@@ -37,6 +41,7 @@ type Draft = { -readonly [K in keyof Failure]: Failure[K] };
 
 interface Capture {
   left: number;
+  readonly masksHeaders: boolean;
   readonly seen: Set<unknown>;
   readonly drafts: { readonly draft: Draft; readonly source: unknown }[];
 }
@@ -45,10 +50,11 @@ interface Capture {
  * Converts an error to data. Never throws.
  *
  * A thrown value that is not an error becomes one: its text is the message, and the value is stored in the field `thrown` if it can be
- * serialized. Above 16 KiB, stacks are truncated first, then fields are omitted, then messages are truncated.
+ * serialized. Above 16 KiB, stacks are truncated first, then fields are omitted, then messages are truncated. With `masksHeaders`, the
+ * values of headers with credentials are replaced, at any depth.
  */
-export function failureOf(error: unknown): Failure {
-  const capture: Capture = { left: FAILURE_BYTES_MAX, seen: new Set(), drafts: [] };
+export function failureOf(error: unknown, masksHeaders = false): Failure {
+  const capture: Capture = { left: FAILURE_BYTES_MAX, masksHeaders, seen: new Set(), drafts: [] };
   const root = take(error, 0, capture);
   for (const { draft, source } of capture.drafts) {
     draft.fields = takeFields(source, capture);
@@ -130,7 +136,7 @@ function take(error: unknown, depth: number, capture: Capture): Draft {
   const draft: Draft = {
     name: takeText(nameOf(error), NAME_BYTES, capture),
     code: takeText(codeOf(error), NAME_BYTES, capture),
-    message: takeText(messageOf(error), MESSAGE_BYTES, capture),
+    message: takeText(messageOf(error, capture), MESSAGE_BYTES, capture),
     stack: "",
     fields: NO_FIELDS,
     cause: null,
@@ -190,12 +196,12 @@ function codeOf(error: unknown): string {
   return typeof code === "string" || typeof code === "number" ? `${code}` : "";
 }
 
-function messageOf(error: unknown): string {
+function messageOf(error: unknown, { masksHeaders }: Capture): string {
   if (!isObject(error)) return String(error);
   const message = read(error, "message");
   if (typeof message === "string") return message;
   try {
-    return JSON.stringify(error) ?? typeof error;
+    return JSON.stringify(error, masksHeaders ? masked : undefined) ?? typeof error;
   } catch {
     // A cycle, a BigInt or a toJSON that throws: there is no better text.
     return `a thrown ${typeof error}`;
@@ -210,9 +216,34 @@ function takeFields(source: unknown, capture: Capture): Uint8Array {
     return NO_FIELDS;
   }
   const encode = (value: unknown): Uint8Array | null => tryEncode(value, classNames, capture.left);
-  const encoded = encode(fields) ?? encodeWhatFits(fields, encode);
+  const fit = (all: typeof fields): Uint8Array => encode(all) ?? encodeWhatFits(all, encode);
+  let encoded = fit(fields);
+  // The decoded copy is small and has no cycles, and the caller's error stays as it is.
+  const copy = capture.masksHeaders ? readFields(encoded) : {};
+  if (maskHeaders(copy)) encoded = fit(copy);
   capture.left -= encoded.length;
   return encoded;
+}
+
+/** Masks the headers with credentials in a decoded value. Returns true if it has any. */
+function maskHeaders(value: unknown): boolean {
+  if (!isObject(value) || ArrayBuffer.isView(value)) return false;
+  const isMap = value instanceof Map;
+  const keys: unknown[] = isMap ? [...value.keys()] : Object.getOwnPropertyNames(value);
+  let isFound = false;
+  for (const key of keys) {
+    const part: unknown = isMap ? value.get(key) : read(value, key as string);
+    const isHeader = !Object.is(masked(key, part), part);
+    if (isHeader && isMap) value.set(key, REDACTED);
+    else if (isHeader) Reflect.set(value, key as string, REDACTED);
+    if (isHeader || maskHeaders(part)) isFound = true;
+  }
+  return isFound;
+}
+
+function masked(name: unknown, value: unknown): unknown {
+  const isText = typeof (isArray(value) ? value[0] : value) === "string";
+  return isText && typeof name === "string" && SECRET_HEADER.test(name) ? REDACTED : value;
 }
 
 /** Omits the fields that cannot be serialized or do not fit. Earlier fields have priority. */

@@ -5,6 +5,7 @@
  * Invariants: once `commit` is sent, the table decides the attempt's outcome. Only the cluster that wrote a key removes it, after a
  * linearizable read has shown that its run has ended.
  */
+
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import type { StepContext, StepFn } from "../api/context.ts";
@@ -16,6 +17,7 @@ import {
 } from "../errors/index.ts";
 import { decodePayload, encodeChecked } from "../model/values/payload-codec.ts";
 import type { NodeCore, StepClient } from "../runtime/node-core.ts";
+import { caught } from "../util/logger.ts";
 import { hexOfId } from "../util/slab.ts";
 import { isThenable } from "../util/thenable.ts";
 import type { StepRun } from "../workflow/attempt/step-run.ts";
@@ -197,7 +199,7 @@ async function readOutcome(
   return Promise.race([borrow(pool, read, timeout), expired]).catch((err: unknown) => {
     if (err !== NOT_COMMITTED)
       step.logger.warn(
-        { step: step.name, err },
+        { step: step.name, ...caught(err) },
         "the outcome of a step is unknown; it may have taken effect",
       );
     throw error;

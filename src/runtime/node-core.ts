@@ -50,6 +50,8 @@ export interface ExecutionOptions {
   readonly verifyDeterminism: "always" | "sampled" | "off";
   /** @defaultValue "off" */
   readonly nonDeterministicCall?: "warn" | "error" | "off" | undefined;
+  /** @defaultValue true */
+  readonly redactErrors?: boolean | undefined;
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
   /** @defaultValue 15 s */

@@ -3,7 +3,7 @@
 import { getHeapStatistics } from "node:v8";
 import type { AnyWorkflow } from "../api/definition.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
-import { describeValue, oneOf, optionsObject } from "../api/options.ts";
+import { checkFlag, describeValue, oneOf, optionsObject } from "../api/options.ts";
 import { checkCallTimeout } from "../api/start-request.ts";
 import { checkDiscovery, type OpenDiscovery } from "../cluster/discovery/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -34,13 +34,7 @@ import {
   checkEncryption,
   type EncryptionOptions,
 } from "./options/encryption-options.ts";
-import {
-  defaultLogger,
-  guardedLogger,
-  isTerminal,
-  type LogFormat,
-  type LogLevel,
-} from "./options/logging.ts";
+import { defaultLogger, isTerminal, type LogFormat, type LogLevel } from "./options/logging.ts";
 import {
   choosePath,
   type Environment,
@@ -49,6 +43,13 @@ import {
   literalNodeId,
   unquoted,
 } from "./options/option-expansion.ts";
+import {
+  adaptLogger,
+  guardedLogger,
+  isTextLogger,
+  redactingLoggers,
+  type TextLogger,
+} from "./options/user-logger.ts";
 
 /** How long ended runs are retained. A run is deleted when either limit is reached. */
 interface RetentionOptions {
@@ -79,11 +80,11 @@ export interface RuntimeOptions {
   workflows?: readonly AnyWorkflow[] | undefined;
   /** Functions that add metadata to starts and wrap the attempts of steps. The first is outermost. @defaultValue none */
   interceptors?: readonly Interceptor[] | undefined;
-  /** Receives the log lines of the node: an object with the methods of pino. @defaultValue lines to stderr, see `logFormat` */
-  logger?: Logger | undefined;
+  /** Receives the log lines of the node: pino, winston, bunyan, `console` or the logger of NestJS. @defaultValue lines to stderr, see `logFormat` */
+  logger?: Logger | TextLogger | undefined;
   /**
-   * Minimum level of the default logger; cannot be combined with `logger`. Audit lines for changes made over HTTP are written at every
-   * level except "silent".
+   * Minimum level of the default logger, of `console` and of the logger of NestJS; other loggers have their own. Audit lines for changes
+   * made over HTTP are written at every level except "silent".
    * @defaultValue from "warn" on; for workflows and steps from "info" on, unless NODE_ENV is "production"
    */
   logLevel?: LogLevel | undefined;
@@ -93,6 +94,12 @@ export interface RuntimeOptions {
    * "production", otherwise "json"
    */
   logFormat?: "text" | "json" | undefined;
+  /**
+   * Keeps credentials and bodies out of the errors in log lines and spans, and masks the credentials in the headers of a step's stored
+   * error. Set it to false to get every field.
+   * @defaultValue true
+   */
+  redactErrors?: boolean | undefined;
   /**
    * When a run is replayed from its history: `onEviction`, after it was evicted from memory; `always`, after every event, which finds
    * non-deterministic code in tests.
@@ -250,6 +257,7 @@ const KEYS = {
     "logger",
     "logLevel",
     "logFormat",
+    "redactErrors",
     "replay",
     "nonDurableAwait",
     "verifyDeterminism",
@@ -323,7 +331,6 @@ export function checkOptions(
     lockTimeoutMs: parseDuration(input.lockTimeout ?? "5s", "lockTimeout"),
     closeOn: checkSignals(input.closeOn),
     ...checkHostChoice(input, environment),
-    logLevel: input.logger === undefined ? (input.logLevel ?? "warn") : null,
     cluster: checkCluster(input),
     discovery: checkDiscovery(input.cluster?.discovery, {
       clusterName: input.cluster?.name,
@@ -364,6 +371,7 @@ export function checkExecution(options: RuntimeOptions, isProduction: boolean): 
       options.nonDeterministicCall,
       verifyDeterminism === "always" ? ["warn", "error", "off"] : ["off", "warn", "error"],
     ),
+    redactErrors: checkFlag("redactErrors", options.redactErrors ?? true),
     replay: oneOf("replay", options.replay, ["onEviction", "always"]),
     stallTimeoutMs: checkStallTimeout(options.stallTimeout ?? "15s"),
     watchdogMs: parseDuration(options.watchdog ?? "15s", "watchdog"),
@@ -503,17 +511,18 @@ function checkArray<T>(field: string, value: readonly T[] | undefined): readonly
  * except "silent", because a log without them would suggest that nothing was changed.
  */
 function checkLoggers(
-  { logger: input, logLevel }: RuntimeOptions,
+  { logger: input, logLevel, redactErrors }: RuntimeOptions,
   format: LogFormat,
   isProduction: boolean,
-): Pick<CheckedOptions, "logger" | "userLogger" | "auditLogger"> {
+): Pick<CheckedOptions, "logger" | "userLogger" | "auditLogger" | "logLevel"> {
   const logger = checkLogger(input, logLevel, format);
-  const isChosen = input !== undefined || logLevel !== undefined || isProduction;
-  const isWritten = input === undefined && logLevel !== "silent";
+  const hasOwnLevel = input !== undefined && !isTextLogger(input);
+  const fromInfo = hasOwnLevel ? logger : checkLogger(input, "info", format);
+  const userLogger = logLevel !== undefined || isProduction ? logger : fromInfo;
   return {
-    logger,
-    userLogger: isChosen ? logger : defaultLogger("info", format),
-    auditLogger: isWritten ? defaultLogger("info", format) : logger,
+    ...redactingLoggers({ logger, userLogger }, redactErrors !== false),
+    auditLogger: logLevel === "silent" ? logger : fromInfo,
+    logLevel: hasOwnLevel ? null : (logLevel ?? "warn"),
   };
 }
 
@@ -538,12 +547,13 @@ function checkLogFormat(
 }
 
 function checkLogger(
-  logger: Logger | undefined,
+  logger: RuntimeOptions["logger"],
   logLevel: LogLevel | undefined,
   format: LogFormat,
 ): Logger {
   const level = oneOf("logLevel", logLevel, ["warn", "debug", "info", "error", "silent"]);
   if (logger === undefined) return defaultLogger(level, format);
+  if (isTextLogger(logger)) return adaptLogger(logger, level);
   if (logLevel !== undefined) {
     throw new InvalidArgumentError({
       field: "logLevel",
@@ -552,7 +562,7 @@ function checkLogger(
     });
   }
   const missing = LOG_METHODS.filter((method) => typeof logger?.[method] !== "function");
-  if (missing.length === 0) return guardedLogger(logger);
+  if (missing.length === 0) return guardedLogger(adaptLogger(logger, level));
   throw new InvalidArgumentError({
     field: "logger",
     expected: `an object with the methods ${LOG_METHODS.join(", ")}`,

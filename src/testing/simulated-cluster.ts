@@ -19,7 +19,6 @@ import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
 import { checkExecution, checkSizes } from "../runtime/options.ts";
 import { parseDuration } from "../util/duration.ts";
 import { SeededIds } from "../util/ids.ts";
-import { silentLogger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import type { RegisteredWorkflow, Registry } from "../workflow/execution/registry.ts";
 import {
@@ -35,6 +34,7 @@ import {
   startMs,
   TEST_TIMING,
   type TestRuntimeOptions,
+  testLoggers,
   waitingIn,
 } from "./test-runtime.ts";
 import { TestSteps } from "./test-steps.ts";
@@ -99,14 +99,15 @@ export class SimulatedCluster {
   #isClosed = false;
 
   constructor(nodeIds: readonly string[], options: TestRuntimeOptions, hooks: ClusterHooks = {}) {
-    const { logger = silentLogger, workflows = [] } = options;
+    const { workflows = [] } = options;
+    const { logger } = testLoggers(options);
     const seed = checkSeed(options);
     const clock = new TestClock(startMs(options.startTime));
     this.nodeIds = nodeIds;
     this.#sides = [nodeIds];
     this.#options = options;
     this.#hooks = hooks;
-    this.steps = new TestSteps(options.logger);
+    this.steps = new TestSteps(options.logger && logger);
     this.seed = seed;
     this.clock = clock;
     this.random = new SeededRandom(seed);
@@ -263,7 +264,7 @@ export class SimulatedCluster {
   /** Starts a node that is down. `workflows` replaces its workflows. The caller advances time. */
   async start(nodeId: string, workflows?: readonly AnyWorkflow[]): Promise<void> {
     if (this.#isClosed) throw new RuntimeClosedError();
-    const { logger = silentLogger } = this.#options;
+    const { logger, userLogger } = testLoggers(this.#options);
     const member = this.#member(nodeId);
     const process = {};
     member.process = process;
@@ -285,6 +286,7 @@ export class SimulatedCluster {
       commands: member.commands,
       events,
       logger: logger.child({ nodeId }),
+      userLogger: userLogger.child({ nodeId }),
       // Code in tests is checked as strictly as possible, whatever NODE_ENV says.
       execution: { ...checkExecution(this.#options, false), interceptStep },
       retention: RETENTION,

@@ -18,13 +18,14 @@ import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/base/limits.ts";
 import type { TimingOptions } from "../replica/options.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
+import { adaptLogger, type Loggers, redactingLoggers } from "../runtime/options/user-logger.ts";
 import { checkExecution, checkSizes, type RuntimeOptions } from "../runtime/options.ts";
 import { RunClient } from "../runtime/run-client.ts";
 import { MemoryDisk } from "../storage/memory-disk.ts";
 import { detached } from "../util/async-context.ts";
 import { type Duration, parseDuration, parseTimeLeft, timeToMs } from "../util/duration.ts";
 import { SeededIds } from "../util/ids.ts";
-import { type Logger, silentLogger } from "../util/logger.ts";
+import { silentLogger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import type { WaitingRun } from "../workflow/group.ts";
@@ -38,6 +39,7 @@ export interface TestRuntimeOptions
     RuntimeOptions,
     | "workflows"
     | "interceptors"
+    | "redactErrors"
     | "replay"
     | "nonDurableAwait"
     | "verifyDeterminism"
@@ -65,7 +67,7 @@ export interface TestRuntimeOptions
    */
   stepGrace?: Duration | undefined;
   /** Logger of the node. @defaultValue none */
-  logger?: Logger | undefined;
+  logger?: RuntimeOptions["logger"];
 }
 
 /** Names of the options. */
@@ -92,8 +94,19 @@ export const TEST_OPTIONS: { readonly known: readonly string[] } = {
     "startTime",
     "stepGrace",
     "logger",
+    "redactErrors",
   ],
 };
+
+/** Returns the loggers of a node in a test. Unlike those of a runtime they may throw, so that a test can assert in them. */
+export function testLoggers({
+  logger: input = silentLogger,
+  redactErrors,
+}: TestRuntimeOptions): Loggers {
+  if (input === silentLogger) return { logger: input, userLogger: input };
+  const loggers = { logger: adaptLogger(input, "warn"), userLogger: adaptLogger(input, "info") };
+  return redactingLoggers(loggers, redactErrors !== false);
+}
 
 const NODE_ID = "test-node";
 const START_DEFAULT_MS = Date.UTC(2026, 0, 1);
@@ -119,7 +132,7 @@ interface PersistentParts {
   readonly steps: TestSteps;
   readonly random: SeededRandom;
   readonly ids: SeededIds;
-  readonly logger: Logger;
+  readonly loggers: Loggers;
   readonly events: EventHub<RuntimeEvents>;
   readonly commands: CommandHandlers;
 }
@@ -194,18 +207,18 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    */
   static async open(options?: TestRuntimeOptions): Promise<TestRuntime> {
     const parsed = optionsObject("TestRuntime.open", options, TEST_OPTIONS);
-    const { logger = silentLogger } = parsed;
+    const loggers = testLoggers(parsed);
     const seed = checkSeed(parsed);
     const clock = new TestClock(startMs(parsed.startTime));
     const runtime = new TestRuntime({
       options: parsed,
       clock,
       disk: new MemoryDisk({ seed, scheduler: clock.housekeeping }),
-      steps: new TestSteps(parsed.logger),
+      steps: new TestSteps(parsed.logger && loggers.logger),
       random: new SeededRandom(seed),
       ids: new SeededIds(new SeededRandom(seed + 1)),
-      logger,
-      events: new EventHub<RuntimeEvents>(EVENT_NAMES, logger),
+      loggers,
+      events: new EventHub<RuntimeEvents>(EVENT_NAMES, loggers.logger),
       commands: new CommandHandlers(),
     });
     await detached(() => runtime.#open());
@@ -319,8 +332,8 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     const loading = import("../runtime/inline-core.ts");
     this.#pump.hold(loading);
     const { openInlineCore } = await loading;
-    const { options, clock, disk, steps, random, ids, logger, events, commands } = this.#parts;
-    const registry = new Registry(logger);
+    const { options, clock, disk, steps, random, ids, loggers, events, commands } = this.#parts;
+    const registry = new Registry(loggers.logger);
     for (const workflow of this.#workflows) registry.add(workflow);
     this.#instance.registry = registry;
     const opening = disk.open().then((backend) =>
@@ -329,7 +342,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
         registry,
         random,
         ids,
-        logger,
+        ...loggers,
         events,
         commands,
         nodeId: NODE_ID,

@@ -23,3 +23,51 @@ export const silentLogger: Logger = {
   error: nothing,
   child: () => silentLogger,
 };
+
+/** The level of a line. */
+export type LineLevel = Exclude<keyof Logger, "child">;
+
+type WriteLine = (logger: Logger, level: LineLevel, fields: object, message: string) => void;
+
+/** Returns a logger whose lines, and those of its children, go through `write`. */
+export function wrapLogger(logger: Logger, write: WriteLine): Logger {
+  return new WrappedLogger(logger, write);
+}
+
+class WrappedLogger implements Logger {
+  readonly #logger: Logger;
+  readonly #write: WriteLine;
+
+  constructor(logger: Logger, write: WriteLine) {
+    this.#logger = logger;
+    this.#write = write;
+  }
+
+  debug(fields: object, message: string): void {
+    this.#write(this.#logger, "debug", fields, message);
+  }
+
+  info(fields: object, message: string): void {
+    this.#write(this.#logger, "info", fields, message);
+  }
+
+  warn(fields: object, message: string): void {
+    this.#write(this.#logger, "warn", fields, message);
+  }
+
+  error(fields: object, message: string): void {
+    this.#write(this.#logger, "error", fields, message);
+  }
+
+  child(fields: object): Logger {
+    return new WrappedLogger(this.#logger.child(fields), this.#write);
+  }
+}
+
+/** Marks the fields that {@link caught} returns. */
+export const CAUGHT: unique symbol = Symbol("caught");
+
+/** Returns the fields for an error that Raftwork logs through `ctx.logger` or `step.logger`. Unlike a user's line there, it is redacted. */
+export function caught(err: unknown): object {
+  return { err, [CAUGHT]: true };
+}

@@ -38,6 +38,7 @@ import {
 import type { RunMetadata } from "./execution/function-execution.ts";
 import { watchRejections } from "./execution/rejection-watch.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
+import { tracedLogger, traceFields } from "./execution/tracing.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
 import type { DeterminismMismatch } from "./execution/verification.ts";
 import { Dispatcher } from "./leader/dispatcher.ts";
@@ -112,6 +113,7 @@ export class WorkflowEngine implements ExecutorOwner {
       assignedHere: () => this.assigned?.count ?? 0,
       detachAttempt: (own) => this.assigned?.adopt(own),
       payloadBytesMax: settings.payloadBytesMax,
+      redactErrors: settings.redactErrors !== false,
       historyLimits: settings.historyLimits,
       slotOf: ({ run, operation }) => {
         const slot = this.#slots.wake(run);
@@ -400,9 +402,10 @@ export class WorkflowEngine implements ExecutorOwner {
     const { run } = executor;
     const { workflowId, runNumber } = run;
     const fix = error instanceof NonDeterminismError ? { fix: CHANGED_CODE_FIX } : null;
-    this.#logger.error({ workflowId, runNumber, ...fix, err: error }, "run blocked on this node");
-    this.#listener.runBlocked(run, error);
     const slot = this.#slots.get(run);
+    const fields = { workflowId, runNumber, ...traceFields(this.#logger, slot?.trace), ...fix };
+    this.#logger.error({ ...fields, err: error }, "run blocked on this node");
+    this.#listener.runBlocked(run, error);
     if (slot === undefined) return;
     this.#slots.nowBlocked(slot);
     this.#settled(slot);
@@ -458,7 +461,8 @@ export class WorkflowEngine implements ExecutorOwner {
 
   loggerOf(executor: RunExecutor): Logger {
     const { workflowId, runNumber, workflowName } = executor.run;
-    return this.#userLogger.child({ workflowId, runNumber, workflowName });
+    const logger = this.#userLogger.child({ workflowId, runNumber, workflowName });
+    return tracedLogger(logger, this.#slots.get(executor.run)?.trace);
   }
 
   delay(callback: () => void, delayMs: number): void {
@@ -484,6 +488,7 @@ export class WorkflowEngine implements ExecutorOwner {
       group: options.log.group,
       userLogger: this.#userLogger,
       payloadBytesMax: this.settings.payloadBytesMax,
+      redactErrors: this.#dispatcher.redactErrors,
       activeRun: (workflowId) => options.runs.activeRun(workflowId),
       slotOf: (workflowId) => {
         const run = this.#stopped ? undefined : options.runs.activeRun(workflowId);

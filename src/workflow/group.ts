@@ -445,6 +445,11 @@ export class WorkflowGroup {
       streams: () => this.calls.streams,
       awaitedRuns: new AwaitedRuns(),
       awaitedOn: (nodeId) => this.calls.queries.awaitedOn(nodeId),
+      storedTrace: ({ workflowId, runNumber }) => {
+        const run = this.reader.findRun(workflowId, runNumber);
+        const start = run && this.reader.eventAt(run, 0)?.command;
+        return start?.type === "RunStart" ? start.trace : undefined;
+      },
       childFork: (...child) => this.calls.childFork(...child),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
       targetRun: (target) => applyLoop.machine.targetRun(target),

@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { defaultLogger, type LogLevel } from "../../src/runtime/options/logging.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
-import { type Logger, silentLogger } from "../../src/util/logger.ts";
+import { type Logger } from "../../src/util/logger.ts";
 import { slowTest } from "../support/suite.ts";
 import { makeWorld, openNode, type World, within } from "./virtual-node.ts";
 
@@ -241,15 +241,17 @@ describe("execution", () => {
   });
 
   test("during development, workflow logs are shown from level info by default", () => {
-    const levelOf = (options: object, environment: Record<string, string> = {}): string => {
-      const { userLogger } = checkOptions({ dataDir: "/nowhere", ...options }, environment);
-      return (userLogger as Logger & { level: string }).level;
+    const levelOf = (options: object, environment: Record<string, string> = {}): unknown => {
+      const levels: string[] = [];
+      const [log, warn, error] = ["info", "warn", "error"].map((level) => () => levels.push(level));
+      const logger = { log, warn, error } as never;
+      const { userLogger } = checkOptions({ dataDir: "/nowhere", logger, ...options }, environment);
+      for (const level of ["debug", "info", "warn", "error"] as const) userLogger[level]({}, "");
+      return levels;
     };
-    expect(levelOf({})).toBe("info");
-    expect(levelOf({}, { NODE_ENV: "production" })).toBe("warn");
-    expect(levelOf({ logLevel: "error" })).toBe("error");
-    const { logger, userLogger } = checkOptions({ dataDir: "/nowhere", logger: silentLogger }, {});
-    expect(userLogger).toBe(logger);
+    expect(levelOf({})).toEqual(["info", "warn", "error"]);
+    expect(levelOf({}, { NODE_ENV: "production" })).toEqual(["warn", "error"]);
+    expect(levelOf({ logLevel: "error" })).toEqual(["error"]);
   });
 });
 

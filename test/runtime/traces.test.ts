@@ -1,7 +1,13 @@
 /** Goal: starts and real attempts get spans in the right trace, and tracing never affects a run. Method: the real SDK, exporting to memory. */
 import { context, propagation, SpanKind, SpanStatusCode, trace } from "@opentelemetry/api";
 import { AlwaysOffSampler, ParentBasedSampler } from "@opentelemetry/sdk-trace-node";
-import { defineGraph, defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "raftwork";
+import {
+  defineGraph,
+  defineWorkflow,
+  type RuntimeOptions,
+  type StepContext,
+  WorkflowRuntime,
+} from "raftwork";
 import { durable } from "raftwork/ai";
 import { serve } from "raftwork/server";
 import { TestRuntime } from "raftwork/testing";
@@ -47,6 +53,49 @@ async function openReal(options: RuntimeOptions): Promise<WorkflowRuntime> {
   const dataDir = temporaryDirectory();
   return WorkflowRuntime.open({ dataDir, logger: recordingLogger([]), ...options });
 }
+
+describe("log lines", () => {
+  test("of workflows, steps and failures have the ids of the run's trace", async () => {
+    const spans = registerSdk();
+    const lines: LogLine[] = [];
+    const fails = defineWorkflow({ name: "fails", version: 1 }, async (ctx, waits: boolean) => {
+      if (waits) await ctx.waitForSignal("never");
+      ctx.logger.child({ own: 1 }).info({}, "in the function");
+      const charge = ({ logger }: StepContext): never => {
+        logger.info(new Error("odd"), "in the step");
+        throw new CardError("declined");
+      };
+      await ctx.step("charge", charge, { retry: { maximumAttempts: 2 } });
+    });
+    const logger = recordingLogger(lines);
+    await using runtime = await TestRuntime.open({ workflows: [fails], logger });
+    await runtime.runWorkflow(fails, false).catch(() => {});
+    // This run is evicted before it times out.
+    await runtime.runWorkflow(fails, true, { runTimeout: "1h" }).catch(() => {});
+
+    const spanOf = ({ fields }: LogLine): number =>
+      spans().findIndex((span) => {
+        const { traceId, spanId } = span.spanContext();
+        return fields["trace_id"] === traceId && fields["span_id"] === spanId;
+      });
+    const ofRuns = lines.filter(({ level, fields }) => level !== "debug" && fields["workflowId"]);
+    expect(spans().map(({ name }) => name.split(" ")[0])).toEqual([
+      "start",
+      "step",
+      "step",
+      "start",
+    ]);
+    expect(ofRuns.map((line) => [line.message, spanOf(line), line.fields["trace_flags"]])).toEqual([
+      ["in the function", 0, "01"],
+      ["in the step", 1, "01"],
+      ["a step failed and will be retried", 0, "01"],
+      ["in the step", 2, "01"],
+      ["a step failed and will not be retried", 0, "01"],
+      ["a run failed", 0, "01"],
+      ["a run timed out", 3, "01"],
+    ]);
+  });
+});
 
 describe("spans", () => {
   test.each(["onEviction", "always"] as const)(

@@ -1,6 +1,5 @@
 /**
- * Loggers of a runtime: the default pino logger, which writes JSON or readable lines to stderr without blocking, and the wrapper for a
- * user's logger.
+ * The default logger, a pino logger that writes JSON or readable lines to stderr without blocking.
  */
 
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
@@ -8,9 +7,8 @@ import { setTimeout } from "node:timers";
 import { isatty } from "node:tty";
 import type { DestinationStream, LogFn, Logger as PinoLogger } from "pino";
 import { errorOf, failureOf } from "../../model/failure.ts";
-import type { Logger } from "../../util/logger.ts";
+import type { LineLevel, Logger } from "../../util/logger.ts";
 import { asTerminalText } from "../../util/terminal-text.ts";
-import { catchRejection } from "../../util/thenable.ts";
 import { loadPino } from "./load-pino.cjs";
 
 /** Minimum level of the lines that are logged. */
@@ -21,12 +19,12 @@ export type LogFormat = "text" | "json";
 
 /**
  * Returns a logger that writes synchronously, so that the last line before an exit is not lost. It never throws, because it is called
- * where errors cannot be caught. `destination` is stderr unless a test reads the lines.
+ * where errors cannot be caught. `destination` defaults to stderr.
  */
 export function defaultLogger(
   level: LogLevel,
   format: LogFormat,
-  destination?: DestinationStream,
+  destination?: DestinationStream | WriteText,
 ): Logger {
   return new LazyLogger(level, () => pinoLogger({ level, format, destination }));
 }
@@ -34,12 +32,13 @@ export function defaultLogger(
 /** The order of the levels. */
 const LEVELS = { debug: 20, info: 30, warn: 40, error: 50, silent: Infinity };
 
-type LineLevel = Exclude<LogLevel, "silent">;
+/** Receives a readable line without its time and level. */
+export type WriteText = (level: LineLevel, text: string) => void;
 
 interface Output {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  readonly destination: DestinationStream | undefined;
+  readonly destination: DestinationStream | WriteText | undefined;
 }
 
 /** Creates its logger for the first line that is written, because loading pino takes 10 ms. */
@@ -92,7 +91,7 @@ function pinoLogger({ level, format, destination }: Output): Logger {
   const { pino } = loadPino();
   const options = {
     level,
-    serializers: { err: written },
+    serializers: { err: serializeError },
     hooks: {
       logMethod(this: PinoLogger, args: Parameters<LogFn>, write: LogFn): void {
         try {
@@ -103,7 +102,7 @@ function pinoLogger({ level, format, destination }: Output): Logger {
       },
     },
   };
-  if (format === "json") {
+  if (format === "json" && typeof destination !== "function") {
     return pino({ ...options, name: "raftwork" }, destination ?? standardError().lines);
   }
   // pino still serializes the fields: it copes with cycles, bigints and errors.
@@ -111,6 +110,8 @@ function pinoLogger({ level, format, destination }: Output): Logger {
     const entry = JSON.parse(json) as Record<string, unknown>;
     const { [LEVEL_KEY]: label, [MESSAGE_KEY]: message = "", ...fields } = entry;
     const text = typeof message === "string" ? message : JSON.stringify(message);
+    if (typeof destination === "function")
+      return destination(label as LineLevel, textOf(text, fields));
     const line = textLine(label as string, text, fields);
     if (destination === undefined) standardError().lines.write(line, true);
     else destination.write(line);
@@ -121,7 +122,7 @@ function pinoLogger({ level, format, destination }: Output): Logger {
 }
 
 /** Serializes an error. pino's serializer throws for a frozen error, which it tries to mark, and for getters that throw. */
-function written(error: unknown): unknown {
+export function serializeError(error: unknown): unknown {
   const { pino } = loadPino();
   try {
     // pino would miss the two errors of a SuppressedError, which are not enumerable.
@@ -132,57 +133,8 @@ function written(error: unknown): unknown {
   }
 }
 
-/**
- * Wraps a user's logger so that it cannot throw: its errors become process warnings, and the line is lost. A logging failure must not stop
- * the node.
- */
-export function guardedLogger(logger: Logger): Logger {
-  return new GuardedLogger(logger);
-}
-
-class GuardedLogger implements Logger {
-  readonly #logger: Logger;
-
-  constructor(logger: Logger) {
-    this.#logger = logger;
-  }
-
-  debug(fields: object, message: string): void {
-    this.#write("debug", fields, message);
-  }
-
-  info(fields: object, message: string): void {
-    this.#write("info", fields, message);
-  }
-
-  warn(fields: object, message: string): void {
-    this.#write("warn", fields, message);
-  }
-
-  error(fields: object, message: string): void {
-    this.#write("error", fields, message);
-  }
-
-  child(fields: object): Logger {
-    try {
-      return new GuardedLogger(this.#logger.child(fields));
-    } catch (error) {
-      warnOfLoggerError(error);
-      return this;
-    }
-  }
-
-  #write(level: "debug" | "info" | "warn" | "error", fields: object, message: string): void {
-    try {
-      const result: unknown = this.#logger[level](fields, message);
-      catchRejection(result, warnOfLoggerError);
-    } catch (error) {
-      warnOfLoggerError(error);
-    }
-  }
-}
-
-function warnOfLoggerError(error: unknown): void {
+/** Reports an error of a logger, whose line is lost. */
+export function warnOfLoggerError(error: unknown): void {
   const text = failureOf(error).message;
   process.emitWarning(`The Raftwork logger threw: ${text}`, { code: "RAFTWORK_LOGGER" });
 }
@@ -345,6 +297,12 @@ function textLine(
   message: string,
   fields: Readonly<Record<string, unknown>>,
 ): string {
+  const now = new Date();
+  const time = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
+  return `${time} ${level.toUpperCase().padEnd(5)} ${textOf(message, fields)}\n`;
+}
+
+function textOf(message: string, fields: Readonly<Record<string, unknown>>): string {
   const { err, ...others } = fields;
   const error = (typeof err === "object" ? (err ?? {}) : {}) as Record<string, unknown>;
   const stack = stackOf(error);
@@ -353,12 +311,10 @@ function textLine(
     stack === ""
       ? Object.entries(fields)
       : [...Object.entries(others), ...details.map(([key, one]) => [`err.${key}`, one] as const)];
-  const now = new Date();
-  const time = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
-  const head = `${time} ${level.toUpperCase().padEnd(5)} ${message.replaceAll("\n", "\\n")}`;
+  const head = message.replaceAll("\n", "\\n");
   const tail = pairs.map(([key, value]) => ` ${formatValue(key)}=${formatValue(value)}`).join("");
   const below = stack === "" ? "" : `\n${stack}`.replaceAll(/\r?\n/g, "\n    ");
-  return `${asTerminalText(`${head}${tail === "" ? "" : " "}${tail}${below}`)}\n`;
+  return asTerminalText(`${head}${tail === "" ? "" : " "}${tail}${below}`);
 }
 
 /** Returns the stack, preceded by the message if the stack omits it; "" for a value that is not an error. */

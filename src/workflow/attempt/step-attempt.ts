@@ -27,7 +27,7 @@ interface StepAttemptOptions extends StepRunOptions {
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
   /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
-  readonly slot: StepRunOptions["slot"] & { closures: number; readonly trace: string | undefined };
+  readonly slot: StepRunOptions["slot"] & { closures: number };
   owner: AttemptOwner;
 }
 

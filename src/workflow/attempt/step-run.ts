@@ -18,6 +18,7 @@ import { ownCopy } from "../../util/slab.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import type { StepWork } from "../execution/operation.ts";
+import { tracedLogger } from "../execution/tracing.ts";
 import type { AwaitedRuns } from "./awaited-runs.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
@@ -42,6 +43,7 @@ export interface StepCalls {
 export interface StepNode {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
+  readonly redactErrors: boolean;
   readonly group: number;
   readonly nodeId: string;
   readonly logger: Logger;
@@ -53,7 +55,11 @@ export interface StepNode {
 /** The identity and dependencies of an attempt. */
 export interface StepRunOptions {
   readonly operation: { readonly key: string; readonly name: string };
-  readonly slot: { readonly run: ActiveRun; readonly metadata: RunMetadata | undefined };
+  readonly slot: {
+    readonly run: ActiveRun;
+    readonly metadata: RunMetadata | undefined;
+    readonly trace: string | undefined;
+  };
   readonly work: Pick<StepWork, "keyRunId" | "keyOf">;
   readonly attempt: number;
   readonly term: number;
@@ -163,13 +169,10 @@ export class StepRun implements StepContext {
   }
 
   get logger(): Logger {
-    const { operation, node } = this.#options;
-    this.#parts.logger ??= node.userLogger.child({
-      workflowId: this.workflowId,
-      runNumber: this.runNumber,
-      key: operation.key,
-      attempt: this.attempt,
-    });
+    const { operation, node, slot } = this.#options;
+    const { workflowId, runNumber, attempt } = this;
+    const fields = { workflowId, runNumber, key: operation.key, attempt };
+    this.#parts.logger ??= tracedLogger(node.userLogger.child(fields), slot.trace);
     return this.#parts.logger;
   }
 

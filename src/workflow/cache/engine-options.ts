@@ -63,6 +63,8 @@ export interface EngineListener {
 
 /** Limits and settings of an engine. */
 export interface EngineSettings extends ExecutorSettings {
+  /** Whether the errors of steps are redacted when they are stored and traced. @defaultValue true */
+  readonly redactErrors?: boolean | undefined;
   /** Time that turns get in one iteration of the event loop, in ms. */
   readonly turnBudgetMs: number;
   /** Maximum number of histories that are read at the same time. */
@@ -91,7 +93,7 @@ export interface EngineSettings extends ExecutorSettings {
 
 export interface EngineOptions
   extends StepCalls,
-    Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit"> {
+    Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit" | "storedTrace"> {
   /** Id of this node. */
   readonly nodeId: string;
   /** For running steps on other nodes. @defaultValue there are no other nodes */

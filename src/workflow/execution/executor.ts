@@ -20,7 +20,7 @@ import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { withoutTypes } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
-import type { Logger } from "../../util/logger.ts";
+import { caught, type Logger, wrapLogger } from "../../util/logger.ts";
 import { CheckpointQueue, Delivery } from "./checkpoint-queue.ts";
 import { RunCleanUp } from "./clean-up.ts";
 import { GraphSupport } from "./context/graph-support.ts";
@@ -183,7 +183,10 @@ export class RunExecutor implements TurnTaker {
 
   /** Logs only while the run is live. */
   get logger(): Logger {
-    this.#logger ??= new LiveLogger(this.#owner.loggerOf(this), () => this.isLive);
+    this.#logger ??= wrapLogger(this.#owner.loggerOf(this), (logger, level, fields, message) => {
+      // Replay and other nodes repeat no line.
+      if (this.isLive) logger[level](fields, message);
+    });
     return this.#logger;
   }
 
@@ -573,7 +576,7 @@ export class RunExecutor implements TurnTaker {
       // No other log line has an error that the function of a scope threw. `return promise` listens only after a microtask.
       queueMicrotask(() => {
         if (this.isLive && isUnused(promise))
-          this.logger.warn({ err: error }, "a context call failed before it was awaited");
+          this.logger.warn(caught(error), "a context call failed before it was awaited");
       });
     });
     const isTracked = this.call.rules.tracksAllRaces && !this.isDropped;
@@ -700,35 +703,4 @@ function outsideOfTurn(
   if (isInStep) return "inside a step";
   if (state === "blocked") return "while the run is blocked on this node";
   return executor.isActing() ? null : "after awaiting something that is not a context call";
-}
-
-/** Logs only while the run is live, so that replay and other nodes repeat no line. */
-class LiveLogger implements Logger {
-  readonly #logger: Logger;
-  readonly #isLive: () => boolean;
-
-  constructor(logger: Logger, isLive: () => boolean) {
-    this.#logger = logger;
-    this.#isLive = isLive;
-  }
-
-  debug(fields: object, message: string): void {
-    if (this.#isLive()) this.#logger.debug(fields, message);
-  }
-
-  info(fields: object, message: string): void {
-    if (this.#isLive()) this.#logger.info(fields, message);
-  }
-
-  warn(fields: object, message: string): void {
-    if (this.#isLive()) this.#logger.warn(fields, message);
-  }
-
-  error(fields: object, message: string): void {
-    if (this.#isLive()) this.#logger.error(fields, message);
-  }
-
-  child(fields: object): Logger {
-    return new LiveLogger(this.#logger.child(fields), this.#isLive);
-  }
 }

@@ -9,7 +9,9 @@ import { createRequire } from "node:module";
 import type * as Otel from "@opentelemetry/api";
 import { isBuiltIn, SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { Logger } from "../../util/logger.ts";
+import { redactError } from "../../model/redaction.ts";
+import { builtInName } from "../../util/built-in.ts";
+import { type Logger, wrapLogger } from "../../util/logger.ts";
 import { isThenable } from "../../util/thenable.ts";
 
 const API = "@opentelemetry/api";
@@ -40,6 +42,25 @@ export function activeTracing(logger: Logger): Tracing | null {
 export function unrecorded<T>(logger: Logger, fn: () => T): T {
   const tracing = activeTracing(logger);
   return tracing === null ? fn() : tracing.suppressed(fn);
+}
+
+/** Returns the ids of a run's trace as fields of a log line; null without an SDK. `trace` is the run's stored context. */
+export function traceFields(logger: Logger, trace: string | undefined): object | null {
+  return trace === undefined ? null : (activeTracing(logger)?.logFields(trace) ?? null);
+}
+
+/** Returns a logger whose lines have the ids of a run's trace. */
+export function tracedLogger(logger: Logger, trace: string | undefined): Logger {
+  if (trace === undefined) return logger;
+  return wrapLogger(logger, (inner, level, fields, message) => {
+    const ids = traceFields(inner, trace);
+    // pino's instrumentation adds the same fields, and merges them with those of a line but not with those of a child.
+    const prototype = Object.getPrototypeOf(Object(fields)) as object | null;
+    const isPlain = prototype === null || builtInName(prototype) === "Object";
+    if (ids === null) inner[level](fields, message);
+    else if (isPlain) inner[level]({ ...ids, ...fields }, message);
+    else inner.child(ids)[level](fields, message);
+  });
 }
 
 function connect(provider: object, sdkApiVersion: string, logger: Logger): Tracing | null {
@@ -83,7 +104,7 @@ export interface TracedAttempt {
   readonly slot: { readonly run: TracedRun };
   readonly operation: { readonly key: string; readonly name: string };
   readonly attempt: number;
-  readonly node: { readonly nodeId: string };
+  readonly node: { readonly nodeId: string; readonly redactErrors: boolean };
 }
 
 /** The span of an attempt in progress. */
@@ -157,7 +178,7 @@ export class Tracing {
           return isThenable(result) ? Promise.resolve(result) : result;
         }),
       end: (outcome) => {
-        this.#end(started.span, outcome);
+        this.#end(started.span, outcome, node.redactErrors);
       },
     };
   }
@@ -175,6 +196,17 @@ export class Tracing {
       return traceId === undefined || isActive ? undefined : sent;
     });
     return chosen === undefined ? fn() : this.#within(chosen, fn);
+  }
+
+  /** Names the active span if it is in the stored trace, and otherwise the stored span, as OpenTelemetry's instrumentation of pino does. */
+  logFields(stored: string): object | undefined {
+    return this.#guarded(() => {
+      const { trace, context } = this.#api;
+      const [start, active] = [this.#load(stored), context.active()].map(trace.getSpanContext);
+      const span = active?.traceId === start?.traceId ? active : start;
+      const flags = span?.traceFlags.toString(16).padStart(2, "0");
+      return span && { trace_id: span.traceId, span_id: span.spanId, trace_flags: flags };
+    });
   }
 
   /** Returns the headers that continue the active trace in a request. */
@@ -228,10 +260,11 @@ export class Tracing {
     );
   }
 
-  #end(span: Otel.Span, outcome: object): void {
+  #end(span: Otel.Span, outcome: object, redactErrors = true): void {
     if ("error" in outcome) {
       this.#guarded(() => {
-        const { name, message, stack } = failureOf(outcome.error);
+        const { error } = outcome;
+        const { name, message, stack } = failureOf(redactErrors ? redactError(error) : error);
         span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message });
         span.setAttribute("error.type", name);
         span.recordException({ name, message, stack });

@@ -40,7 +40,7 @@ import { Backlog } from "./backlog.ts";
 import { ChildAdoptions, childCancels, needsAdoption } from "./children.ts";
 import { noteDeadLetters } from "./dead-letters.ts";
 import { Drains } from "./drains.ts";
-import { FailureLog } from "./failure-log.ts";
+import { FailureLog, type FailureLogOptions } from "./failure-log.ts";
 import type { OwnAttempt } from "./long-attempts.ts";
 import { OwnProposals } from "./own-proposals.ts";
 import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
@@ -68,6 +68,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   readonly logger: Logger;
   readonly userLogger: Logger;
   readonly payloadBytesMax: number;
+  readonly redactErrors: boolean;
   readonly failures: FailureLog;
   readonly nodeId: string;
   readonly workers: Workers;
@@ -104,6 +105,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.logger = options.logger;
     this.userLogger = options.userLogger ?? options.logger;
     this.payloadBytesMax = options.payloadBytesMax;
+    this.redactErrors = options.redactErrors;
     this.#log = options.log;
     this.#state = options.state;
     this.#proposals = options.proposals;
@@ -131,7 +133,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     });
     const logging = { scheduler: options.housekeeping, logger: options.logger };
     this.#attempts = new SlowSteps({ ...logging, isAlone: options.steps === null });
-    this.failures = new FailureLog(logging);
+    this.failures = new FailureLog({ ...logging, storedTrace: options.storedTrace });
     this.nodeId = options.self.nodeId;
     this.workers = new Workers(options);
     this.gate = new StepGate(options, this.workers);
@@ -566,12 +568,14 @@ export interface DispatcherOptions extends StepCalls {
   /** @defaultValue no timings are recorded */
   readonly times?: GroupTimes | undefined;
   readonly payloadBytesMax: number;
+  readonly redactErrors: boolean;
   readonly historyLimits: HistoryLimits;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
   readonly targetRun: SendOwner["targetRun"];
   readonly checkSettlement: SendOwner["checkSettlement"];
   readonly admit: SendOwner["admit"];
+  readonly storedTrace: FailureLogOptions["storedTrace"];
   readonly runs: ActiveRunSource;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
   readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;

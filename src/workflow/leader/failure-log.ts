@@ -6,14 +6,18 @@ import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { errorOf, matchesError } from "../../model/failure.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { activeTracing, traceFields } from "../execution/tracing.ts";
 import type { Task } from "./task.ts";
 
 export interface FailureLogOptions {
   /** Scheduler for background work that no caller waits for. */
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  /** Reads the trace context of a run that may not be in memory. */
+  readonly storedTrace: (run: RunName) => string | undefined;
 }
 
 /** An attempt that failed. */
@@ -47,11 +51,13 @@ interface Lines {
 export class FailureLog {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
+  readonly #storedTrace: FailureLogOptions["storedTrace"];
   readonly #steps: Lines = { level: "warn", more: "more steps failed than were logged", count: 0 };
   readonly #runs: Lines = { level: "error", more: "more runs failed than were logged", count: 0 };
   #timer: TimerHandle | null = null;
 
-  constructor({ scheduler, logger }: FailureLogOptions) {
+  constructor({ scheduler, logger, storedTrace }: FailureLogOptions) {
+    this.#storedTrace = storedTrace;
     this.#scheduler = scheduler;
     this.#logger = logger;
   }
@@ -60,14 +66,19 @@ export class FailureLog {
   attemptFailed(task: Task, failed: FailedAttempt): void {
     const { attempt, error, retryInMs, isUncounted, isExhausted } = failed;
     if (isExhausted === true) {
-      const fields = (): object => ({ ...namesOf(task), attempt, err: error });
+      const fields = (): object => ({ ...this.#namesOf(task), attempt, err: error });
       this.#log(this.#steps, "a step exhausted its attempts; its run is paused", fields);
       return;
     }
     const what = isUncounted
       ? "a step could not reach the engine and will be retried; the attempt does not count"
       : "a step failed and will be retried";
-    this.#log(this.#steps, what, () => ({ ...namesOf(task), attempt, retryInMs, err: error }));
+    this.#log(this.#steps, what, () => ({
+      ...this.#namesOf(task),
+      attempt,
+      retryInMs,
+      err: error,
+    }));
   }
 
   /** Logs a step that failed permanently; its workflow may still catch the error. Logs the error that the function threw, if there is one. */
@@ -75,28 +86,32 @@ export class FailureLog {
     const thrown = failure.code === "ERR_STEP_FAILED" ? failure.cause : null;
     const error = errorOf(thrown ?? failure);
     const what = "a step failed and will not be retried";
-    this.#log(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
+    this.#log(this.#steps, what, () => ({ ...this.#namesOf(task), attempts, err: error }));
     const { work, scope } = task.operation;
     // Never suppressed: the function may catch the saga's error, or lose it in a race.
     if (work.type === "step" && work.undoes !== undefined)
-      this.#logger.error(namesOf(task), "a compensation failed; its saga is not undone");
+      this.#logger.error(this.#namesOf(task), "a compensation failed; its saga is not undone");
     else if (scope.saga !== null && isTimeout(error)) this.outcomeUnknown(task);
   }
 
   /** Logs a step that may have taken effect. Never suppressed, because nothing will compensate it. */
   outcomeUnknown(task: Task): void {
-    const fields = { ...namesOf(task), step: task.operation.name };
+    const fields = { ...this.#namesOf(task), step: task.operation.name };
     this.#logger.warn(fields, "the outcome of a step is unknown; it may have taken effect");
   }
 
   /** Logs a run that failed or timed out. Other ends are intended, and are not logged. */
   runEnded({ run, status, event: { command } }: RunEndedEffect): void {
+    if (status !== "timedOut" && status !== "failed") return;
     const { workflowId, runNumber, workflowName } = run;
-    const names = { workflowId, runNumber, workflowName };
-    if (status === "timedOut") this.#log(this.#runs, "a run timed out", () => names);
-    if (status !== "failed" || command.type !== "RunFail") return;
+    const names = (): object => {
+      const trace = activeTracing(this.#logger) === null ? undefined : this.#storedTrace(run);
+      return { workflowId, runNumber, workflowName, ...traceFields(this.#logger, trace) };
+    };
+    if (status === "timedOut") this.#log(this.#runs, "a run timed out", names);
+    if (status === "timedOut" || command.type !== "RunFail") return;
     const { failure } = command;
-    this.#log(this.#runs, "a run failed", () => ({ ...names, err: errorOf(failure) }));
+    this.#log(this.#runs, "a run failed", () => ({ ...names(), err: errorOf(failure) }));
   }
 
   /** Stops the timer and logs the number of suppressed lines. Idempotent. */
@@ -115,6 +130,11 @@ export class FailureLog {
     if (lines.count <= LINES_MAX) this.#logger[lines.level](fields(), message);
   }
 
+  #namesOf({ slot: { run, trace }, operation: { key } }: Task): object {
+    const { workflowId, runNumber } = run;
+    return { workflowId, runNumber, key, ...traceFields(this.#logger, trace) };
+  }
+
   #endPeriod(): void {
     for (const lines of [this.#steps, this.#runs]) {
       const failures = lines.count - LINES_MAX;
@@ -127,8 +147,4 @@ export class FailureLog {
 /** True if an attempt timed out, so it may still take effect. */
 export function isTimeout(error: Error): boolean {
   return matchesError(error, StepTimeoutError) || matchesError(error, HeartbeatTimeoutError);
-}
-
-function namesOf({ slot: { run }, operation }: Task): object {
-  return { workflowId: run.workflowId, runNumber: run.runNumber, key: operation.key };
 }

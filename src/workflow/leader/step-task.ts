@@ -494,7 +494,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #failed(attempt: number, error: unknown): void {
     const { slot, operation } = this;
     this.#retries ??= new StepRetries(this.#owner, operation);
-    const failure = failureOf(error);
+    const failure = failureOf(error, this.#owner.redactErrors);
     const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
     const decision = this.#retries.decide(this.#work, failed);
     if (decision.type === "fail") this.#fail(error, attempt);
@@ -531,7 +531,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   #fail(cause: unknown, attempts: number): void {
-    this.#becomeProposed(failedOutcome(this.operation, { attempts, cause }));
+    this.#becomeProposed(failedOutcome(this.operation, { attempts, cause }, this.#owner));
   }
 
   /** Returns the time since the step was called or its run last resumed, in ms. */

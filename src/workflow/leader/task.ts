@@ -163,10 +163,11 @@ const RESULT = {
 export function failedOutcome(
   { name: stepName }: Operation,
   { attempts, cause }: { readonly attempts: number; readonly cause: unknown },
+  { redactErrors }: Pick<StepNode, "redactErrors">,
 ): Outcome {
   return {
     type: "failure",
-    failure: failureOf(new StepFailedError({ stepName, attempts, cause })),
+    failure: failureOf(new StepFailedError({ stepName, attempts, cause }), redactErrors),
   };
 }
 
@@ -191,7 +192,7 @@ export function lateOutcome(
   const isInterrupted = work.settings.isAtMostOnce && task.hasLostAttempt === true;
   if (isInterrupted) return interruption(operation, 1);
   const cause = totalTimeout(operation.name, work, placement?.waitsFor);
-  return failedOutcome(operation, { attempts, cause });
+  return failedOutcome(operation, { attempts, cause }, owner);
 }
 
 /** Logs the permanent failure of a step. */

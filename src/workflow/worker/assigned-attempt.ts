@@ -277,7 +277,7 @@ export class AssignedAttempt implements AttemptOwner {
   /** Decides whether an error leads to a retry, a pause or a failure. */
   #decide(operation: Operation, { run, work }: Started, error: unknown): ReportedEnd {
     const { attempt } = this.assignment;
-    const failure = failureOf(error);
+    const failure = failureOf(error, this.#options.dependencies.redactErrors);
     const retries = new StepRetries(this.#options.dependencies, operation);
     const elapsedMs = this.#elapsedMs();
     const decision = retries.decide(work, { run, attempt, error, failure, elapsedMs });
@@ -289,7 +289,8 @@ export class AssignedAttempt implements AttemptOwner {
   }
 
   #failed(operation: Operation, cause: unknown): ReportedEnd {
-    const outcome = failedOutcome(operation, { attempts: this.assignment.attempt, cause });
+    const failed = { attempts: this.assignment.attempt, cause };
+    const outcome = failedOutcome(operation, failed, this.#options.dependencies);
     return { type: "outcome", outcome };
   }
 

@@ -34,7 +34,7 @@ import { InvalidArgumentError } from "../../../errors/index.ts";
 import { assertWellFormed } from "../../../model/base/names.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { type Duration, timeToMs } from "../../../util/duration.ts";
-import type { Logger } from "../../../util/logger.ts";
+import { caught, type Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
 import { catchRejection } from "../../../util/thenable.ts";
 import type { RunExecutor } from "../executor.ts";
@@ -406,7 +406,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
   if (!executor.isLive) return;
   const failed = (error: unknown): void => {
-    executor.logger.warn({ err: error }, "a function passed to ctx.whenLive threw");
+    executor.logger.warn(caught(error), "a function passed to ctx.whenLive threw");
   };
   try {
     catchRejection(executor.callBetweenTurns(fn), failed);

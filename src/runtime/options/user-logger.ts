@@ -1,0 +1,99 @@
+/** Adapts a user's logger: to the order of its arguments, to errors that it throws, and to what it may see of errors. */
+import { redactError } from "../../model/redaction.ts";
+import { CAUGHT, type LineLevel, type Logger, wrapLogger } from "../../util/logger.ts";
+import { catchRejection } from "../../util/thenable.ts";
+import { defaultLogger, type LogLevel, serializeError, warnOfLoggerError } from "./logging.ts";
+
+/** A logger of text, such as `console` or that of NestJS. It also needs `warn` and `error`, and gets readable lines from `logLevel` on. */
+export interface TextLogger {
+  log(...parts: never[]): unknown;
+  child?: undefined;
+}
+
+type TextMethods = Partial<Record<LineLevel | "log" | "child", (text: string) => unknown>>;
+
+/** True for a logger that is called with one text. */
+export function isTextLogger(logger: unknown): logger is TextLogger {
+  const { log, warn, error, child } = Object(logger) as TextMethods;
+  return child === undefined && [log, warn, error].every((one) => typeof one === "function");
+}
+
+/** Returns a logger that writes to a user's. `level` is for a logger of text; the others have their own. */
+export function adaptLogger(logger: Logger | TextLogger, level: LogLevel): Logger {
+  if (isTextLogger(logger)) {
+    const methods = logger as object as TextMethods;
+    return defaultLogger(level, "text", (at, text) => {
+      catchRejection((methods[at] ?? methods.log)?.call(logger, text), warnOfLoggerError);
+    });
+  }
+  const { transports, log, addSerializers, serializers } = logger as Partial<Winston & Bunyan>;
+  if (Array.isArray(transports) && typeof log === "function") return wrapLogger(logger, toWinston);
+  // Without a serializer, bunyan writes an error as {}.
+  const isBunyan = typeof addSerializers === "function" && serializers?.err === undefined;
+  return isBunyan ? logger.child({ serializers: { err: serializeError } }) : logger;
+}
+
+interface Winston {
+  readonly transports: readonly unknown[];
+  readonly log: (entry: object) => void;
+}
+
+interface Bunyan {
+  readonly addSerializers: unknown;
+  readonly serializers: { readonly err?: unknown } | null;
+}
+
+function toWinston(logger: Logger, level: LineLevel, fields: object, message: string): void {
+  // A workflow in JavaScript may call it as winston expects.
+  if (typeof fields !== "object" || typeof message !== "string")
+    return logger[level](fields, message);
+  const all: { readonly err?: unknown } = fields instanceof Error ? { err: fields } : fields;
+  const err = all?.err === undefined ? null : { err: serializeError(all.err) };
+  (logger as Logger & Winston).log({ ...all, ...err, level, message });
+}
+
+/** The loggers for Raftwork's own lines, and for those of workflows and steps. */
+export type Loggers = Readonly<Record<"logger" | "userLogger", Logger>>;
+
+/** Returns loggers that redact the errors that Raftwork logs. */
+export function redactingLoggers({ logger, userLogger }: Loggers, redactErrors: boolean): Loggers {
+  const redacted = (fields: { readonly err?: unknown; readonly [CAUGHT]?: true }): object => {
+    if (fields.err === undefined) return fields;
+    const { [CAUGHT]: _, ...rest } = fields;
+    return redactErrors ? { ...rest, err: redactError(fields.err) } : rest;
+  };
+  return {
+    logger: wrapLogger(logger, (inner, level, fields, message) => {
+      inner[level](redacted(fields), message);
+    }),
+    userLogger: wrapLogger(userLogger, (inner, level, fields, message) => {
+      inner[level](CAUGHT in Object(fields) ? redacted(fields) : fields, message);
+    }),
+  };
+}
+
+/** Wraps a logger so that it cannot throw: its errors become process warnings. A logging failure must not stop the node. */
+export function guardedLogger(logger: Logger): Logger {
+  const write = (level: LineLevel) => (fields: object, message: string) => {
+    try {
+      catchRejection(logger[level](fields, message), warnOfLoggerError);
+    } catch (error) {
+      warnOfLoggerError(error);
+    }
+  };
+  const child = (fields: object): Logger => {
+    try {
+      return guardedLogger(logger.child(fields));
+    } catch (error) {
+      warnOfLoggerError(error);
+      return guardedLogger(logger);
+    }
+  };
+  return {
+    debug: write("debug"),
+    info: write("info"),
+    warn: write("warn"),
+    error: write("error"),
+    child,
+  };
+}

@@ -1,0 +1,302 @@
+/** Goal: the credentials and bodies that a client's error carries reach no log line or span, and its credentials no stored failure. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { inspect } from "node:util";
+import {
+  defineGraph,
+  defineWorkflow,
+  NonRetryableError,
+  NoQuorumError,
+  type WorkflowRun,
+  WorkflowRuntime,
+} from "raftwork";
+import { TestCluster, TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
+import { failureOf } from "../../src/model/failure.ts";
+import { redactError } from "../../src/model/redaction.ts";
+import { serializeError } from "../../src/runtime/options/logging.ts";
+import { checkOptions } from "../../src/runtime/options.ts";
+import { temporaryDirectory } from "../support/directories.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { registerSdk } from "../support/spans.ts";
+
+const [TOKEN, BODY, PASSWORD] = ["t0ken-of-the-shop", "body-of-the-order", "pa55word"];
+const dump = (value: unknown): string =>
+  inspect(value, { depth: null, showHidden: true, maxStringLength: null, maxArrayLength: null });
+
+async function historyOf(run: WorkflowRun): Promise<unknown[]> {
+  const events = [];
+  for await (const event of run.history()) events.push(event);
+  return events;
+}
+
+class HttpError extends Error {
+  override name = "HttpError";
+  code = "E_DECLINED";
+  status = 402;
+  requestId = "req_1";
+  config = {
+    headers: { Authorization: `Bearer ${TOKEN}`, Cookie: [TOKEN], accept: "text/plain" },
+    proxy: new Map([["Proxy-Authorization", TOKEN]]),
+  };
+  response = { data: { reason: BODY } };
+  responseBody = BODY;
+  original = Object.assign(new Error("inner"), { headers: { "X-API-Key": TOKEN } });
+}
+
+const declined = (): Error =>
+  new HttpError(`POST https://shop:${PASSWORD}@pay.test/charges failed`);
+const retry = { maximumAttempts: 2, initialInterval: 1 };
+const thrower = (make: () => unknown, options = {}) =>
+  defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
+    ctx.step("charge", () => Promise.reject(make()), { retry, ...options }),
+  );
+
+describe("a step that fails", () => {
+  test.each([
+    ["an error", declined],
+    ["an error as a cause", () => new NonRetryableError("no", { cause: declined() })],
+    ["several errors", () => new AggregateError([declined(), declined()], "all failed")],
+    ["a plain object", () => ({ status: 402, headers: { cookie: TOKEN }, body: BODY })],
+    ["a large plain object", () => ({ headers: { cookie: TOKEN }, body: BODY.repeat(9999) })],
+    ["an object with a message", () => ({ message: "no", cookie: TOKEN, details: BODY })],
+  ])("with %s leaks nothing, nor does its run or its parent", async (_, make) => {
+    const spans = registerSdk();
+    const lines: LogLine[] = [];
+    const pay = thrower(make);
+    const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) =>
+      ctx.runChild(pay, undefined, { workflowId: "pay" }),
+    );
+    const logger = recordingLogger(lines);
+    await using runtime = await TestRuntime.open({ workflows: [pay, order], logger });
+    const error = await runtime.runWorkflow(order).catch((thrown: unknown) => thrown);
+
+    expect(lines.filter(({ message }) => message === "a run failed")).toHaveLength(2);
+    const shipped = dump([lines, spans().map(({ status, events }) => [status, events])]);
+    for (const secret of [TOKEN, BODY, PASSWORD]) expect(shipped).not.toContain(secret);
+    const stored = dump([error, await historyOf(runtime.getRun("pay"))]);
+    expect(stored).not.toContain(TOKEN);
+    expect(stored).toContain("[redacted]");
+  });
+
+  test("is logged with the class, message, stack and short fields of its error", async () => {
+    const lines: LogLine[] = [];
+    const pay = thrower(declined);
+    await using runtime = await TestRuntime.open({
+      workflows: [pay],
+      logger: recordingLogger(lines),
+    });
+    await runtime.runWorkflow(pay).catch(() => {});
+    const err = lines.find(({ message }) => message.endsWith("will be retried"))?.fields["err"];
+    expect(err).toBeInstanceOf(HttpError);
+    expect(JSON.parse(JSON.stringify(serializeError(err)))).toEqual({
+      type: "HttpError",
+      name: "HttpError",
+      message: "POST https://shop:[redacted]@pay.test/charges failed",
+      stack: expect.stringContaining("redaction.test.ts"),
+      code: "E_DECLINED",
+      status: 402,
+      requestId: "req_1",
+      original: { type: "Error", message: "inner", stack: expect.any(String) },
+    });
+  });
+
+  test("keeps its other fields for the workflow, and all of them for shouldRetry and for the user's own lines", async () => {
+    const lines: LogLine[] = [];
+    const thrown = declined();
+    const seen: unknown[] = [];
+    const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
+      ctx
+        .step(
+          "charge",
+          ({ logger }) => {
+            logger.warn({ err: thrown }, "mine");
+            throw thrown;
+          },
+          { retry: { shouldRetry: (error) => seen.push(error) === 0 } },
+        )
+        .catch(({ cause }) => [cause.response, cause.config.headers]),
+    );
+    await using runtime = await TestRuntime.open({
+      workflows: [pay],
+      logger: recordingLogger(lines),
+    });
+    expect(await runtime.runWorkflow(pay)).toEqual([
+      { data: { reason: BODY } },
+      { Authorization: "[redacted]", Cookie: "[redacted]", accept: "text/plain" },
+    ]);
+    expect(seen[0]).toBe(thrown);
+    expect(lines.find(({ message }) => message === "mine")?.fields["err"]).toBe(thrown);
+    expect(thrown).toEqual(declined());
+  });
+
+  test.each([true, false])(
+    "has no credential on disk, unless redactErrors is off: %s",
+    async (redactErrors) => {
+      const dataDir = temporaryDirectory();
+      const pay = thrower(declined);
+      const options = { dataDir, workflows: [pay], logLevel: "silent", redactErrors } as const;
+      await using runtime = await WorkflowRuntime.open(options);
+      await expect(runtime.runWorkflow(pay)).rejects.toThrow("pay.test");
+      const files = readdirSync(dataDir, { recursive: true, withFileTypes: true });
+      const stored = files
+        .filter((file) => file.isFile() && file.parentPath.endsWith("journal"))
+        .map((file) => readFileSync(join(file.parentPath, file.name), "latin1"));
+      expect(stored.some((text) => text.includes(BODY))).toBe(true);
+      expect(stored.some((text) => text.includes(TOKEN))).toBe(!redactErrors);
+    },
+  );
+
+  test("on another node is stored without its credentials", async () => {
+    const pay = thrower(declined, { runOn: "others" });
+    await using cluster = await TestCluster.open({ nodes: 3, workflows: [pay] });
+    const run = await cluster.startWorkflow(pay);
+    const stored = dump(await run.waitForCompletion().catch((error: unknown) => error));
+    expect(stored).toContain("[redacted]");
+    expect(stored).not.toContain(TOKEN);
+  });
+
+  test.each([true, false])(
+    "in a graph or in whenLive, with redactErrors %s",
+    async (redactErrors) => {
+      const lines: LogLine[] = [];
+      const graph = defineGraph({
+        name: "graph",
+        version: 1,
+        start: "charge",
+        onNodeFailure: "deadLetter",
+        nodes: { charge: { execute: () => Promise.reject(declined()), retry } },
+      });
+      const live = defineWorkflow({ name: "live", version: 1 }, async (ctx) => {
+        ctx.whenLive(() => {
+          throw declined();
+        });
+      });
+      const logger = recordingLogger(lines);
+      await using runtime = await TestRuntime.open({
+        workflows: [graph, live],
+        logger,
+        redactErrors,
+      });
+      await runtime.startWorkflow(graph, { initialState: {} });
+      await runtime.runWorkflow(live);
+      await runtime.sleep("1m");
+      for (const text of ["waiting for retryNode", "whenLive threw"]) {
+        const line = lines.find(({ message }) => message.endsWith(text));
+        expect(dump(line)).toContain("E_DECLINED");
+        expect(dump(line).includes(BODY)).toBe(!redactErrors);
+      }
+    },
+  );
+
+  test("is logged, traced and stored whole with redactErrors: false", async () => {
+    const spans = registerSdk();
+    const lines: LogLine[] = [];
+    const pay = thrower(declined);
+    const options = { workflows: [pay], logger: recordingLogger(lines), redactErrors: false };
+    await using runtime = await TestRuntime.open(options);
+    const run = await runtime.startWorkflow(pay);
+    expect(dump(await run.waitForCompletion().catch((error: unknown) => error))).toContain(TOKEN);
+    expect(dump(lines)).toContain(TOKEN);
+    expect(dump(spans().map(({ status }) => status))).toContain(PASSWORD);
+  });
+});
+
+test("a runtime redacts every error that it logs, and refuses a redactErrors that is no boolean", () => {
+  const lines: LogLine[] = [];
+  const options = { dataDir: "/nowhere", logger: recordingLogger(lines) };
+  checkOptions(options, {}).logger.child({}).error({ err: declined() }, "an event listener threw");
+  expect(dump(lines)).toContain("E_DECLINED");
+  expect(dump(lines)).not.toContain(TOKEN);
+  expect(() => checkOptions({ ...options, redactErrors: "no" as never }, {})).toThrow(
+    "redactErrors",
+  );
+});
+
+describe("a redacted error", () => {
+  test.each([
+    ["postgres://app:s3@cret@db:5432/shop", "postgres://app:[redacted]@db:5432/shop"],
+    ["redis://:s3cret@cache", "redis://:[redacted]@cache"],
+    ["https://ghp_s3cret@git.test/a.git", "https://[redacted]@git.test/a.git"],
+    ["GET /v1?page=2&api_key=s3cret&x=1", "GET /v1?page=2&api_key=[redacted]&x=1"],
+    ['"Bearer sk_live_s3cret" is invalid', '"Bearer [redacted]" is invalid'],
+    ["Bearer authentication is required.", "Bearer authentication is required."],
+    ["http://mail.test:8025/users/ada@mail.test", "http://mail.test:8025/users/ada@mail.test"],
+    ["at file:///app/node_modules/@scope/a.js:1:2", "at file:///app/node_modules/@scope/a.js:1:2"],
+  ])("has %s as %s", (text, expected) => {
+    const error = redactError(Object.assign(new Error(text), { url: text })) as Error;
+    expect(error).toMatchObject({ message: expected, url: expected });
+    expect(error.stack).toContain(`Error: ${expected}\n`);
+  });
+
+  test("keeps the fields that identify a failure, and none that may hold a credential or data", () => {
+    const kept = {
+      constraint: "users_email_key",
+      statusText: "Gone",
+      orderId: "o-1",
+      maxTokens: 5,
+    };
+    const $metadata = { httpStatusCode: 403, requestId: "r-1" };
+    const names = ["apiKey", "access_token", "password", "detail", "stdout", "sql", "sessionId"];
+    const others = { ...Object.fromEntries(names.map((name) => [name, "x"])), note: '{"a":1}' };
+    const error = Object.assign(
+      new Error("no"),
+      kept,
+      { $metadata, long: "x".repeat(257) },
+      others,
+    );
+    expect({ ...(redactError(error) as object) }).toEqual({ ...kept, $metadata });
+  });
+
+  test("is small however large the error is, and keeps its stack frames", () => {
+    const large = (cause?: Error): Error =>
+      Object.assign(new Error("x".repeat(6e6), { cause }), { bytes: Buffer.alloc(6e6) });
+    const error = new AggregateError(
+      Array(1000)
+        .fill(0)
+        .map(() => new Error("one")),
+      "all",
+      {
+        cause: large(large()),
+      },
+    );
+    const redacted = redactError(error) as Error;
+    expect(JSON.stringify(redacted).length).toBeLessThan(64 * 1024);
+    expect((redacted.cause as Error).stack).toContain("redaction.test.ts");
+  });
+
+  test("is the same object if it is Raftwork's own", () => {
+    const error = new NoQuorumError({ group: 1 });
+    expect(redactError(error)).toBe(error);
+  });
+
+  test("can be made and written for odd errors", () => {
+    class Private extends Error {
+      readonly #body = BODY;
+      toJSON(): string {
+        return this.#body;
+      }
+    }
+    const cycle = new Error("cycle");
+    cycle.cause = cycle;
+    const { proxy, revoke } = Proxy.revocable({}, {});
+    revoke();
+    const odd = [
+      new Private(),
+      cycle,
+      proxy,
+      Object.freeze(declined()),
+      new DOMException("late", "TimeoutError"),
+    ];
+    for (const error of [...odd, new Error("x", { cause: Buffer.from(BODY) }), null, 1n]) {
+      const redacted = redactError(error);
+      const text = JSON.stringify([
+        failureOf(redacted).message,
+        inspect(redacted),
+        inspect(serializeError(redacted)),
+      ]);
+      expect(text).not.toContain(BODY);
+    }
+    expect(JSON.stringify(redactError(odd[4]))).toContain('"name":"TimeoutError","message":"late"');
+  });
+});
