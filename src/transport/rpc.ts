@@ -34,8 +34,13 @@ import type { CallHandler, CallOptions, NodeName } from "./transport.ts";
 import { NeverConnectedError, type WireConnection, type WireStream } from "./wire.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
-/** Maximum number of idle streams on one connection. */
-const IDLE_STREAMS_MAX = 256;
+/**
+ * Maximum number of streams of one connection that are reused, idle or not. Proxies allow 100 or 128 streams, and a call beyond that waits
+ * until one ends, so most must end with their call.
+ */
+const REUSED_STREAMS_MAX = 48;
+/** Interval at which idle streams are ended, in ms. A proxy that resets them first may do so just as a call is sent. */
+const IDLE_STREAM_MS = 5000;
 /** The stream of a larger request is not reused, because it may keep the request in memory. In bytes. */
 const REUSE_BYTES_MAX = 64 * 1024;
 
@@ -53,6 +58,10 @@ interface SharedConnection {
   readonly connection: WireConnection;
   /** Streams that wait for their next call, the latest last. */
   readonly idle: CallStream[];
+  /** Number of calls in flight on streams that will be reused. */
+  reusedCalls: number;
+  /** Ends the idle streams; null if it is not set. */
+  idleTimer: TimerHandle | null;
   calls: number;
   isPersistent: boolean;
   isRetired: boolean;
@@ -125,7 +134,7 @@ export class CallClient {
     for (const pending of this.#pending) {
       pending.settle(() => pending.reject(new RuntimeClosedError()));
     }
-    for (const shared of this.#connections.values()) shared.connection.close();
+    for (const shared of this.#connections.values()) this.#closeConnection(shared);
     this.#connections.clear();
   }
 
@@ -150,7 +159,8 @@ export class CallClient {
       if (timer !== null) scheduler.clearTimeout(timer);
       abortSignal?.removeEventListener("abort", onAbort);
       used.call = null;
-      if (staysOpen && mayReuse && shared.idle.length < IDLE_STREAMS_MAX) shared.idle.push(used);
+      if (isReused) shared.reusedCalls -= 1;
+      if (staysOpen && isReused) this.#keepIdle(shared, used);
       // If there is no response yet, this notifies the handler that the caller has given up, without a stream reset.
       else used.stream.end();
       shared.calls -= 1;
@@ -171,9 +181,19 @@ export class CallClient {
     const opening = { from: identity.name, to, method, payload };
     const idle =
       mayReuse && shared.idle.at(-1)?.nodeId === to.nodeId ? shared.idle.pop() : undefined;
+    const isReused = mayReuse && shared.reusedCalls + shared.idle.length < REUSED_STREAMS_MAX;
+    if (isReused) shared.reusedCalls += 1;
     const used = idle ?? this.#openStream(shared, opening, nodeIdIn);
     used.call = pending;
     idle?.stream.write(encodeOpening(opening));
+  }
+
+  #keepIdle(shared: SharedConnection, stream: CallStream): void {
+    shared.idle.push(stream);
+    shared.idleTimer ??= this.#common.scheduler.setTimeout(() => {
+      shared.idleTimer = null;
+      for (const one of shared.idle.splice(0)) one.stream.end();
+    }, IDLE_STREAM_MS);
   }
 
   #openStream(
@@ -288,7 +308,15 @@ export class CallClient {
     let shared = this.#connections.get(address);
     if (shared === undefined) {
       const connection = this.#common.wire.connect(address);
-      shared = { connection, idle: [], calls: 0, isPersistent, isRetired: false };
+      shared = {
+        connection,
+        idle: [],
+        reusedCalls: 0,
+        idleTimer: null,
+        calls: 0,
+        isPersistent,
+        isRetired: false,
+      };
       this.#connections.set(address, shared);
     }
     shared.isPersistent ||= isPersistent;
@@ -299,7 +327,12 @@ export class CallClient {
   #closeIdle(address: string, shared: SharedConnection): void {
     if (shared.calls > 0 || (shared.isPersistent && !shared.isRetired)) return;
     if (this.#connections.get(address) === shared) this.#connections.delete(address);
-    shared.connection.close();
+    this.#closeConnection(shared);
+  }
+
+  #closeConnection({ connection, idleTimer }: SharedConnection): void {
+    if (idleTimer !== null) this.#common.scheduler.clearTimeout(idleTimer);
+    connection.close();
   }
 }
 

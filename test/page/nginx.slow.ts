@@ -2,10 +2,7 @@
  * Goal: the server, its client and the dashboard work behind nginx. Method: a real nginx with its defaults, and with the configuration of
  * the guide, in which only ports and file names are replaced; a real browser.
  */
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
-import { createConnection } from "node:net";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { defineWorkflow } from "raftwork";
@@ -16,6 +13,7 @@ import { newToken } from "../../src/server/access/tokens.ts";
 import { root } from "../examples/programs.ts";
 import { openServed } from "../server/support/served.ts";
 import { suiteDirectory } from "../support/directories.ts";
+import { startNginx } from "../support/nginx.ts";
 import { reservePort } from "../support/ports.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { openBrowser, openPage } from "./browser.ts";
@@ -44,37 +42,13 @@ afterAll(async () => {
   await browser.close();
 });
 
-/** Starts nginx on `port` for the current test, with `site` in front of the port `upstream`. */
-async function startNginx(site: string, port: number, upstream: number): Promise<void> {
-  const own = site
+/** Returns a site that listens on `port`, in front of the port `upstream`. */
+function withPorts(site: string, port: number, upstream: number): string {
+  return site
     .replace("listen 443", `listen 127.0.0.1:${port}`)
     .replace("127.0.0.1:7480", `127.0.0.1:${upstream}`)
     .replace("/etc/nginx/flows.crt", join(root, "test/transport/testdata/tls/a.pem"))
     .replace("/etc/nginx/flows.key", join(root, "test/transport/testdata/tls/a.key"));
-  const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-    (name) => `${name}_temp_path ${name};`,
-  );
-  const main = "daemon off; master_process off; pid nginx.pid; error_log stderr crit; events {}";
-  const file = join(directory, "nginx.conf");
-  writeFileSync(file, `${main} http { access_log off; ${paths.join(" ")} ${own} }`);
-  const nginx = spawn("nginx", ["-p", directory, "-c", file, "-e", "stderr"], {
-    env: { PATH: `${process.env["PATH"]}:/usr/sbin` },
-    stdio: ["ignore", "ignore", "inherit"],
-  });
-  await once(nginx, "spawn").catch((cause: unknown) => {
-    throw new Error("nginx is missing: apt-get install nginx-light", { cause });
-  });
-  const exit = once(nginx, "exit");
-  onTestFinished(async () => {
-    nginx.kill("SIGKILL");
-    await exit;
-  });
-  const isListening = (): Promise<boolean> =>
-    new Promise((resolve) => {
-      const socket = createConnection(port, "127.0.0.1", () => resolve(socket.end() === socket));
-      socket.on("error", () => resolve(false));
-    });
-  await expect.poll(async () => nginx.exitCode ?? (await isListening())).toBe(true);
 }
 
 /** Opens a node with a waiting run, and nginx in front of it. `options` gets the URL of nginx. */
@@ -85,7 +59,7 @@ async function behind(site: string, options: (url: string) => ServeOptions) {
   const all = { ...options(url), port: upstream };
   const served = await openServed([order], all, recordingLogger(lines));
   onTestFinished(async () => served[Symbol.asyncDispose]());
-  await startNginx(site, port, upstream);
+  await startNginx(withPorts(site, port, upstream), port);
   const run = await served.runtime.startWorkflow(order, null, { workflowId: ID });
   return { url, run, lines };
 }

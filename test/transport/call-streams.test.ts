@@ -15,7 +15,12 @@ const B = { ...A, nodeId: "b" };
 /** Opens a node "a", and a peer "b" that echoes every request except "wait". */
 async function withEchoingPeer(net: Net, staysOpen: boolean) {
   const wire = await net.wire("b");
-  const streams: { requests: string[]; answer(text: string): void; end(): void }[] = [];
+  const streams: {
+    requests: string[];
+    isEnded?: boolean;
+    answer(text: string): void;
+    end(): void;
+  }[] = [];
   const address = await wire.listen({ host: "127.0.0.1", port: 0 }, (method, stream) => {
     const answer = (text: string): void => {
       stream.write(
@@ -24,13 +29,18 @@ async function withEchoingPeer(net: Net, staysOpen: boolean) {
       if (!staysOpen) stream.end();
     };
     const requests: string[] = [];
-    if (method === "Call") streams.push({ requests, answer, end: () => stream.end() });
+    const known: (typeof streams)[number] = { requests, answer, end: () => stream.end() };
+    if (method === "Call") streams.push(known);
     return {
       onMessage: (message) => {
         if (method !== "Call") return;
         const text = Buffer.from(decodeOpening(message).payload).toString();
         requests.push(text);
         if (text !== "wait") answer(text);
+        net.changed();
+      },
+      onEnd: () => {
+        known.isEnded = true;
         net.changed();
       },
       onClose: () => {},
@@ -44,6 +54,15 @@ async function withEchoingPeer(net: Net, staysOpen: boolean) {
   };
   return { streams, call, requests: () => streams.map(({ requests }) => requests) };
 }
+
+test("an idle stream ends after a while", async () => {
+  await using net = (NETS[0] as (typeof NETS)[number]).make();
+  const { call, streams } = await withEchoingPeer(net, true);
+  await net.finish(call("1"));
+  await net.until(() => streams[0]?.isEnded === true);
+  expect(await net.finish(call("2"))).toBe("2");
+  expect(streams).toHaveLength(2);
+});
 
 describe.each(NETS)("streams of calls over $name", ({ make }) => {
   test.each([
@@ -83,6 +102,15 @@ describe.each(NETS)("streams of calls over $name", ({ make }) => {
     expect(await net.finish(call("3"))).toBe("3");
     streams[0]?.answer("done");
     expect(await net.finish(waiting)).toBe("done");
+  });
+
+  test("most streams of a burst end with their calls, so that a proxy has room for others", async () => {
+    await using net = make();
+    const { call, streams } = await withEchoingPeer(net, true);
+    const burst = () => net.finish(Promise.all(Array.from({ length: 140 }, () => call("1"))));
+    await burst();
+    await burst();
+    expect(streams.filter(({ requests }) => requests.length > 1)).toHaveLength(48);
   });
 
   test("every call on a stream must be addressed to the node", async () => {
