@@ -3,8 +3,14 @@
 groups:
   - name: raftwork
     rules:
+      # A cluster that is down has no series, so the rule looks at the clusters of the last day. It keeps firing while one has targets.
       - alert: RaftworkNoLeader
-        expr: max by (job) (raftwork_raft_leader) == 0 or absent(raftwork_raft_leader)
+        expr: |
+          (
+            group by (job) (last_over_time(raftwork_raft_leader[1d]))
+            or group by (job) (ALERTS{alertname="RaftworkNoLeader"} and on (job) up)
+            or absent_over_time(raftwork_raft_leader[1d])
+          ) unless on (job) raftwork_raft_leader == 1
         for: 1m
         labels:
           severity: critical

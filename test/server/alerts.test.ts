@@ -3,6 +3,7 @@
 import { readFileSync } from "node:fs";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
+import { parse } from "yaml";
 import { nodeMetrics } from "../../src/server/stats/metrics.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
@@ -57,4 +58,17 @@ test("every metric and label in the alert rules is one that a node exports", asy
   const named = new Set(read("../../deploy/alerts.yaml").match(/raftwork_\w+/g));
   expect(named.size).toBe(13);
   expect(new Set(tested.map((series) => series.split(" ")[0]))).toEqual(named);
+});
+
+test("every alert rule has a case in which it fires", () => {
+  const rules = parse(read("../../deploy/alerts.yaml")).groups[0].rules as { alert: string }[];
+  const cases = parse(read("testdata/alert-cases.yaml")).tests as {
+    alert_rule_test: { alertname: string; exp_alerts: unknown[] }[];
+  }[];
+  const fired = cases
+    .flatMap((one) => one.alert_rule_test)
+    .filter((one) => one.exp_alerts.length > 0);
+  expect(new Set(fired.map((one) => one.alertname))).toEqual(
+    new Set(rules.map((one) => one.alert)),
+  );
 });

@@ -22,10 +22,39 @@ tests:
       - eval_time: 11m
         alertname: RaftworkNoLeader
         exp_alerts:
-          - exp_labels: { severity: critical }
-            exp_annotations:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations: &no-leader
               summary: "No node is the leader, so nothing runs"
               description: Start the nodes that are down, or repair the network. /health of a node names the cause.
+
+  - name: one of two clusters is down for more than a day, and comes back
+    interval: 1m
+    input_series:
+      - series: 'raftwork_raft_leader{job="shop",instance="a"}'
+        values: 1x1600
+      - series: 'raftwork_raft_leader{job="billing",instance="b"}'
+        values: 1x4 stale _x1500 1x50
+      - series: 'up{job="billing",instance="b"}'
+        values: 1x4 0x1500 1x50
+      - series: 'up{job="other",instance="c"}'
+        values: 0x1600
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftworkNoLeader, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RaftworkNoLeader
+        exp_alerts: &billing
+          - { exp_labels: { job: billing, severity: critical }, exp_annotations: *no-leader }
+      - { eval_time: 25h, alertname: RaftworkNoLeader, exp_alerts: *billing }
+      - { eval_time: 25h10m, alertname: RaftworkNoLeader, exp_alerts: [] }
+
+  - name: no node has ever been scraped
+    interval: 1m
+    input_series: []
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: RaftworkNoLeader
+        exp_alerts:
+          - { exp_labels: { severity: critical }, exp_annotations: *no-leader }
 
   - name: runs that need attention for 15 minutes, except blocked ones
     interval: 1m
