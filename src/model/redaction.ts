@@ -6,7 +6,12 @@
  */
 import { NonRetryableError, RaftworkError } from "../errors/index.ts";
 import { CAUSES_MAX, errorOf, failureOf, isInstance, REDACTED, read } from "./failure.ts";
-import { fieldKeysOf, ownErrorClass, SEPARATE_PROPERTIES } from "./values/error-revival.ts";
+import {
+  classNamesOf,
+  fieldKeysOf,
+  ownErrorClass,
+  SEPARATE_PROPERTIES,
+} from "./values/error-revival.ts";
 
 /** Maximum lengths, in characters. A longer field is omitted, and a longer message or stack is truncated. */
 const FIELD_MAX = 256;
@@ -80,7 +85,7 @@ function messageOf(error: object, { source, cause }: Record<"source" | "cause", 
   if (isStoredObject(error))
     return JSON.stringify(fieldsOf(Object(read(error, "thrown")) as object, false, () => {}));
   // An error often repeats the message of its cause.
-  const own = replaced(message, textOf(source, "message"), textOf(cause, "message"));
+  const own = replaced(message, textOf(source, "message"), textOf(cause ?? source, "message"));
   return redactText(own, MESSAGE_MAX);
 }
 
@@ -111,8 +116,13 @@ function scalarOf(value: unknown): unknown {
 
 /** Returns an error of the same class, so that `instanceof` works in a user's logger, without the accessors and serializers of that class. */
 function errorLike(error: Error, fields: object, parts: object): Error {
-  const copy = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error) as object) as Error;
   const name = redactText(textOf(error, "name"), FIELD_MAX);
+  const own = Object.getPrototypeOf(error) as object;
+  // A stored error knows its class only by name, and pino logs the name of the constructor.
+  const [type = name] = classNamesOf(error);
+  const isStored = own === Error.prototype && type !== "Error";
+  const named = isStored ? { [type]: class extends Error {} }[type]?.prototype : undefined;
+  const copy = Object.setPrototypeOf(new Error(), named ?? own) as Error;
   const hidden: Record<PropertyKey, unknown> = Object.create(null) as Record<string, unknown>;
   for (const key in copy) hidden[key] = undefined;
   Object.assign(

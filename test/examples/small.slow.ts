@@ -285,6 +285,17 @@ test("36: a step that no node can run is reported, and runs on a node with its l
   );
 });
 
+test("38: a failed request is logged without its token or body", async () => {
+  const { stdout, stderr } = await run(
+    process.execPath,
+    ["--import", "tsx", "examples/38-safe-logs.ts"],
+    { cwd: root },
+  );
+  expect(stdout).toBe("declined: insufficient funds, with the header [redacted]\n");
+  expect(stderr).toMatch(/err.status=402\n.*charges\?api_key=\[redacted\] failed/);
+  expect(stderr).not.toMatch(/sk_test|insufficient/);
+});
+
 test("37: a polling step still has its retry after twelve deployments", async () => {
   expect(await example("37-deployments.ts")).toBe(
     "the report since 2030-01-31 came in attempt 14\n",

@@ -89,6 +89,8 @@ describe("a step that fails", () => {
     await runtime.runWorkflow(pay).catch(() => {});
     const err = lines.find(({ message }) => message.endsWith("will be retried"))?.fields["err"];
     expect(err).toBeInstanceOf(HttpError);
+    const last = lines.find(({ message }) => message.endsWith("not be retried"))?.fields["err"];
+    expect(serializeError(last)).toMatchObject({ type: "HttpError", status: 402 });
     expect(JSON.parse(JSON.stringify(serializeError(err)))).toEqual({
       type: "HttpError",
       name: "HttpError",
@@ -297,6 +299,7 @@ describe("a redacted error", () => {
       ]);
       expect(text).not.toContain(BODY);
     }
+    expect(redactError(cycle)).toHaveProperty("message", "cycle");
     expect(JSON.stringify(redactError(odd[4]))).toContain('"name":"TimeoutError","message":"late"');
   });
 });

@@ -80,16 +80,15 @@ slowTest(
 );
 
 test("audit lines are written at every level except silent, and to a custom logger", () => {
-  const isWritten = (options: object): unknown => {
-    const { auditLogger, logger } = checkOptions({ dataDir: "x", ...options }, {});
-    return auditLogger === logger ? "as all else" : (auditLogger as { level?: string }).level;
-  };
-  for (const logLevel of ["debug", "info", "warn", "error"] as const) {
-    expect(isWritten({ logLevel })).toBe("info");
+  const levelOf = (options: object): unknown =>
+    (checkOptions({ dataDir: "x", ...options }, {}).auditLogger as { level?: string }).level;
+  for (const logLevel of ["debug", "info", "warn", "error", undefined] as const) {
+    expect(levelOf({ logLevel })).toBe("info");
   }
-  expect(isWritten({})).toBe("info");
-  expect(isWritten({ logLevel: "silent" })).toBe("as all else");
-  expect(isWritten({ logger: recordingLogger([], {}) })).toBe("as all else");
+  expect(levelOf({ logLevel: "silent" })).toBe("silent");
+  const lines: LogLine[] = [];
+  checkOptions({ dataDir: "x", logger: recordingLogger(lines) }, {}).auditLogger.info({}, "audit");
+  expect(lines).toMatchObject([{ level: "info", message: "audit" }]);
 });
 
 fullTest("a learner under a configured votersMax is ready, and takes over on request", async () => {
