@@ -58,8 +58,9 @@ export async function page(root) {
   return packed;
 }
 
-/** Joins the files that page.css imports, in their order. */
+/** Joins the files that page.css imports, in their order, without comments and indentation. */
 function stylesheet(folder) {
   const read = (name) => readFileSync(join(folder, name), "utf8");
-  return read("page.css").replaceAll(/^@import "(.+)";$/gm, (_line, name) => read(name));
+  const text = read("page.css").replaceAll(/^@import "(.+)";$/gm, (_line, name) => read(name));
+  return text.replaceAll(/\/\*.*?\*\//gs, "").replaceAll(/\n\s+/g, "\n");
 }

@@ -4,6 +4,7 @@ import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { address, follow, linkTo } from "./app/address.ts";
 import { hasQuorum, readOnlyText, slowReads } from "./app/api.ts";
+import { isolateText } from "./app/isolate-text.ts";
 import { areShortcutsShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
 import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
@@ -119,6 +120,7 @@ effect(() => {
   document.title = run === null ? "Raftwork" : `${run} · Raftwork`;
 });
 
+isolateText();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);
 void connect();

@@ -118,6 +118,10 @@ export interface Stall {
   readonly description: string;
   /** How long the leader has seen it, in ms. */
   readonly forMs: number;
+  /** One of the runs that wait. Absent for `commit`. */
+  readonly workflowId?: string | undefined;
+  /** The label that no node has, for the reason `label`. */
+  readonly label?: string | undefined;
 }
 
 /** Options for leaving the cluster. */

@@ -69,6 +69,8 @@ export interface RunSummary {
   readonly needsLook: LookReason | null;
   /** Name and message of the original error behind `needsLook` or `dismissal`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
+  /** What an ended run owes: a compensation, or otherwise messages that it has not handled. Absent if it owes nothing. */
+  readonly owes?: "compensation" | "messages" | undefined;
   /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
   /** Number of a graph's dead letters, and the node of the first. Absent if there are none. */
@@ -135,6 +137,8 @@ export interface PendingOperation {
   readonly lastError: string | null;
   /** Why a step that is due has not started. Only `describe()` has it, and only if the leader answers. Absent in a paused run. */
   readonly waitingFor?: StepWait | undefined;
+  /** The label that no node has, if `waitingFor` is `label`. */
+  readonly label?: string | undefined;
 }
 
 /** The executions of a graph node that wait for the same reason. */

@@ -5,6 +5,7 @@ import type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
 import {
   bulkOutcomes,
   bulkTitle,
+  causeDebts,
   causePlace,
   causeState,
   causeTitle,
@@ -81,18 +82,26 @@ export async function repairCause(
   action: BulkAnswer["do"],
   flags: ServerFlags &
     OutputFlags &
-    Pick<BulkRequest, "children" | "afterFailure" | "reason"> & {
+    Pick<BulkRequest, "children" | "afterFailure" | "reason" | "includeOwing"> & {
       readonly cause: string;
       readonly yes?: boolean | undefined;
     },
   opened?: ApiClient,
 ): Promise<void> {
-  const { cause, children, afterFailure, reason } = flags;
+  const { cause, children, afterFailure, reason, includeOwing } = flags;
   const client = opened ?? (await ApiClient.open(flags));
   const confirmed =
-    action === "delete" && !flags.yes ? await confirmDelete(client, cause) : undefined;
+    action === "delete" && !flags.yes ? await confirmDelete(client, flags) : undefined;
   let bulk = await client.request<BulkAnswer>("/bulk", {
-    body: { filter: { cause }, do: action, children, afterFailure, reason, confirmed },
+    body: {
+      filter: { cause },
+      do: action,
+      children,
+      afterFailure,
+      reason,
+      includeOwing,
+      confirmed,
+    },
   });
   if (bulk.matched === 0) {
     throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);
@@ -112,17 +121,30 @@ export async function repairCause(
     }
   }
   writeLines(flags.json ? jsonLines([bulk]) : [oneLine(bulkLine(bulk))]);
+  if (bulk.skippedOwing && !flags.json)
+    process.stderr.write(
+      `To ${action} those too, and give up what they owe, add --include-owing.\n`,
+    );
   if (bulk.refused > 0 || bulk.done === 0) process.exitCode = EXIT.refused;
 }
 
 /** Returns the runs that the user has agreed to delete: none if the cause is not listed. */
-async function confirmDelete(client: ApiClient, id: string): Promise<BulkRequest["confirmed"]> {
+async function confirmDelete(
+  client: ApiClient,
+  { cause: id, includeOwing }: { cause: string; includeOwing?: boolean | undefined },
+): Promise<BulkRequest["confirmed"]> {
   const { causes: all } = await client.request<CausesAnswer>("/causes");
   const cause = all.find((one) => one.id === id);
   if (cause === undefined) return { count: 0, lastFailedAt: null };
   const { count, lastFailedAt } = cause;
+  const debts = causeDebts(cause);
   await confirm("deleted", [
     oneLine(`${causePlace(cause)}: ${causeTitle(cause)}`),
+    ...(debts === ""
+      ? []
+      : [
+          `Of these runs, ${debts}. ${includeOwing ? "What they owe is given up" : "Those are skipped"}.`,
+        ]),
     "Children that are not in this cause stay, and so do onFailure runs.",
     "To delete those too, use raftwork delete ID --children instead.",
     `Delete ${count === 1 ? "1 run" : `${count} runs`}, and all earlier runs of each id?`,
@@ -141,7 +163,9 @@ function causeLines(all: readonly CauseAnswer[], screen: Screen): string[] {
   const rows = all.map((cause) => {
     const state = causeState(cause);
     const isPlain = state === "failed" || cause.error === null;
-    const text = isPlain ? causeTitle(cause) : `${causeTitle(cause)} (${state})`;
+    const title = isPlain ? causeTitle(cause) : `${causeTitle(cause)} (${state})`;
+    // The end of a long line is cut.
+    const text = causeDebts(cause) === "" ? title : `(${causeDebts(cause)}) ${title}`;
     const style = cause.reason === "failed" ? "bad" : "look";
     return [cause.id, `${cause.count}`, causePlace(cause), { text, style }] as const;
   });

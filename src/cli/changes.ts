@@ -24,6 +24,8 @@ export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly node?: string | undefined;
   /** Only for `fork`, `retry`, `discard`, `dismiss` and `delete`, instead of workflow ids. */
   readonly cause?: string | undefined;
+  /** Only for `dismiss` and `delete` of a cause. A run that is named by its id is always included. */
+  readonly includeOwing?: boolean | undefined;
   /** A choice for `fork`, a switch for `delete`. */
   readonly children?: ForkRunRequest["children"] | true;
   /** Only for `fork` and `rerun`. */

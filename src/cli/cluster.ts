@@ -8,7 +8,7 @@ import type {
   WorkflowsAnswer,
 } from "../http/answers.ts";
 import { byteText } from "../util/byte-text.ts";
-import { HELD_TEXT, hasBrokenLink, releaseWarning } from "../view/cluster.ts";
+import { HELD_TEXT, hasBrokenLink, releaseWarning, stallText } from "../view/cluster.ts";
 import { lengthText } from "../view/format.ts";
 import { ApiClient, apiPath, type ServerFlags } from "./api-client.ts";
 import { durationArgument } from "./arguments.ts";
@@ -61,6 +61,7 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
     if (flags.json) return { lines: jsonLines([cluster]) };
     const rows = cluster.members.map((member) => memberRow(member, cluster));
     const notes = [cluster.standing, ...encryptionNotes(cluster)];
+    if (cluster.stalled !== undefined) notes.unshift(oneLine(`${stallText(cluster.stalled)}.`));
     if (cluster.held !== undefined) notes.push(`${HELD_TEXT} with raftwork cluster release.`);
     return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes };
   }, flags.watch);
@@ -199,6 +200,8 @@ export async function handlers(
   const answer = await client.request<{ handlers: DueHandler[] }>("/cluster/handlers");
   const line = (due: DueHandler): string =>
     oneLine(`${due.workflowId}  run ${due.runNumber}  ${due.onFailure}`);
+  if (answer.handlers.length === 0 && !flags.json)
+    process.stderr.write("No onFailure workflows are waiting for a release.\n");
   writeLines(flags.json ? jsonLines(answer.handlers) : answer.handlers.map(line));
 }
 

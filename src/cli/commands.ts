@@ -312,6 +312,8 @@ function addChanges(raftwork: Command): void {
     const ids = takesCause ? "[id...]" : "<id...>";
     const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
     if (takesCause) command.addOption(causeOption(`${what} all runs of a cause`));
+    if (what === "dismiss" || what === "delete")
+      command.option("--include-owing", "with --cause, also the failed runs that owe something");
     if (what === "delete") {
       const children = new Option("--children", "delete their children too, at any depth");
       command.addOption(children.conflicts("cause"));

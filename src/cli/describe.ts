@@ -97,18 +97,34 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
   for (const { text, heartbeat } of runningSteps(run.pendingOperations, asOf.time)) {
     lines.push(`  ${text}`, ...(heartbeat === null ? [] : [`    ${heartbeat}`]));
   }
-  for (const { id, config, lastError } of run.graph?.deadLetters ?? [])
-    lines.push(`  Dead letter ${`${id} ${config}`.trim()}: ${lastError}`);
-  for (const wait of run.graph?.waits ?? []) {
+  const letters = (run.graph?.deadLetters ?? []).map(
+    ({ id, config, lastError }) => `  Dead letter ${`${id} ${config}`.trim()}: ${lastError}`,
+  );
+  const waits = (run.graph?.waits ?? []).map((wait) => {
     const count = wait.count > 1 ? ` (${wait.count})` : "";
-    lines.push(`  ${wait.nodeName}${count} ${graphWaitText(wait, asOf.time)}`);
-  }
-  for (const { id, toolName, input } of approvals) {
-    lines.push(`  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`);
-  }
+    return `  ${wait.nodeName}${count} ${graphWaitText(wait, asOf.time)}`;
+  });
+  const requests = approvals.map(
+    ({ id, toolName, input }) =>
+      `  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`,
+  );
+  lines.push(
+    ...firstLines(letters, run.deadLetters?.count),
+    ...firstLines(waits),
+    ...firstLines(requests),
+  );
   const path = ancestors.map(({ workflowId }) => workflowId).join(" › ");
   const shown = lines.map(oneLine);
   return path === "" ? shown : [...shown, screen.paint("soft", oneLine(`Child of ${path}`))];
+}
+
+const LISTED_MAX = 10;
+
+/** Cuts a long list, so that the status stays in view. `total` includes what the server has left out. */
+function firstLines(lines: readonly string[], total = 0): string[] {
+  const more = Math.max(total, lines.length) - LISTED_MAX;
+  const rest = lines.length > LISTED_MAX ? [`  and ${more} more; see --json`] : [];
+  return [...lines.slice(0, LISTED_MAX), ...rest];
 }
 
 function childLines({ children, childCount, asOf }: RunAnswer, screen: Screen): string[] {

@@ -255,7 +255,7 @@ export class RemoteService implements api.WorkflowService {
     const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
     this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
     const pendingOperations = run.pendingOperations.map(
-      ({ key, kind, attempt, uncountedAttempts, nextAttemptAt, lastError, waitingFor }) => ({
+      ({ key, kind, attempt, uncountedAttempts, nextAttemptAt, lastError, waitingFor, label }) => ({
         key,
         kind,
         attempt,
@@ -263,6 +263,7 @@ export class RemoteService implements api.WorkflowService {
         nextAttemptAt,
         lastError,
         ...(waitingFor && { waitingFor }),
+        ...(label && { label }),
       }),
     );
     const { blockedBy, queue, forkedFrom, forkedTo } = run;
@@ -491,7 +492,13 @@ function summaryOf(row: http.RunRow, leaderNodeId: string | null): RunSummary {
   const { pausedAt, pauseReason, needsLook, rootCause } = row;
   const { startedAt, closedAt, historyLength, historyBytes } = row;
   const run = { workflowId, runNumber, workflowName, workflowVersion, status, waitingFor };
-  const trouble = { pausedAt, pauseReason, needsLook, rootCause };
+  const trouble = {
+    pausedAt,
+    pauseReason,
+    needsLook,
+    rootCause,
+    ...(row.owes && { owes: row.owes }),
+  };
   const extent = { startedAt, closedAt, historyLength, historyBytes };
   const dismissed = row.dismissal && { dismissal: row.dismissal };
   const dead = row.deadLetters && { deadLetters: row.deadLetters };

@@ -27,7 +27,10 @@ const WAIT_KINDS = new Set(["signal", "promise", "child", "condition", "sleep"])
 type Group = "executing" | "waiting" | "failed" | "abandoned";
 
 /** Executions of one node by their outcome so far. */
-type NodeCounts = Record<Group | "done", number>;
+type NodeCounts = Record<Group | "done", number> & Partial<Record<Dropped[1], number>>;
+
+/** An execution that has left the graph without a result: it was discarded, or its `onFailure` has handled its error. */
+export type Dropped = readonly [nodeName: string, how: "discarded" | "handled"];
 
 /** The result of the status query. */
 export interface GraphReport {
@@ -53,6 +56,7 @@ interface Reported {
   readonly items: ReadonlyMap<string, Item>;
   readonly edges: Edges;
   readonly executed: readonly GraphExecution[];
+  readonly dropped: readonly Dropped[];
   readonly started: readonly NextItem[];
   readonly joins: Joins;
   /** Number of items created so far, by node name. */
@@ -225,10 +229,11 @@ function reportOf(run: Reported, hasEnded: boolean): GraphReport {
       failed: 0,
       abandoned: 0,
     };
-    own[group] += 1;
+    own[group] = (own[group] ?? 0) + 1;
     nodes.set(nodeName, own);
   };
   for (const { nodeName } of executed) count(nodeName, "done");
+  for (const [nodeName, how] of run.dropped) count(nodeName, how);
   for (const item of items.values()) {
     const group = groupOf(item, hasEnded);
     groups[group].push(item);

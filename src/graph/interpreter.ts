@@ -20,7 +20,14 @@ import { type Done, undoByRules1 } from "./done.ts";
 import { GraphChanges } from "./graph-changes.ts";
 import { type Item, Joins, ReadyItems } from "./graph-items.ts";
 import { type AnyGraphNode, type GraphPlan, verdictOf } from "./graph-plan.ts";
-import { answerFor, countEdge, deadItems, deadLetterOf, type Edges } from "./graph-report.ts";
+import {
+  answerFor,
+  countEdge,
+  type Dropped,
+  deadItems,
+  deadLetterOf,
+  type Edges,
+} from "./graph-report.ts";
 import { copyValue, GraphState, isPlain } from "./graph-state.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
@@ -77,6 +84,7 @@ export class Interpreter {
   readonly #stepKeys = new WeakMap<Item, string>();
   /** Edge counts for the diagram. */
   readonly #edges: Edges;
+  readonly #dropped: Dropped[] = [];
   readonly #executed: GraphExecution[] = [];
   readonly #changes = new GraphChanges();
   /** Nodes in the order in which their steps or scopes were created. */
@@ -138,6 +146,7 @@ export class Interpreter {
       items: this.#items,
       edges: this.#edges,
       executed: this.#executed,
+      dropped: this.#dropped,
       started: this.#started,
       joins: this.#joins,
       counts: this.#counts,
@@ -696,6 +705,7 @@ export class Interpreter {
         const nexts = node.onFailure(reason, this.#state.value, config);
         const items = nextItems(nexts, this.#rulesFor(nodeName));
         this.#remove(item);
+        this.#dropped.push([nodeName, "handled"]);
         for (const next of items) this.#add(next, nodeName);
       } catch (thrown) {
         this.#failure = { error: thrown };
@@ -751,6 +761,7 @@ export class Interpreter {
     this.#gates.delete(item);
     item.state = "dead";
     this.#remove(item);
+    this.#dropped.push([item.next.nodeName, "discarded"]);
     this.#noteDeadLetters();
     this.#advance();
   }

@@ -738,7 +738,13 @@ export interface ClusterAnswer {
     | undefined;
   /** Present while work that is due does not move. */
   readonly stalled?:
-    | { readonly reason: string; readonly description: string; readonly forMs: number }
+    | {
+        readonly reason: string;
+        readonly description: string;
+        readonly forMs: number;
+        readonly workflowId?: string | undefined;
+        readonly label?: string | undefined;
+      }
     | undefined;
   /** Present while `retention.runs` deletes runs before their time: the age of the last such run, in ms. */
   readonly deletedAfterMs?: number | undefined;

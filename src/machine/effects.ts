@@ -160,9 +160,9 @@ export interface RunEndedEffect {
   readonly event: RunEvent;
 }
 
-/** Ended runs were deleted or dismissed. */
+/** Ended runs were deleted or dismissed, or what they owe has changed. */
 export interface RetiredEffect {
-  readonly type: "retired" | "dismissed";
+  readonly type: "retired" | "dismissed" | "debtChanged";
   readonly runs: readonly RunName[];
 }
 

@@ -26,7 +26,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { linkToSchedule } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
 import { awaitChild, keepSettled, takeOverAttempts } from "./operations.ts";
-import { divideOwed, indexOwing, supersede } from "./owed.ts";
+import { debtOf, divideOwed, indexOwing, supersede } from "./owed.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
 import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
@@ -88,6 +88,7 @@ export function startFork(
       indexOwing(source, { ...source, owed: undefined, unhandled }, true, changes);
   }
   noteFork({ ...source, owed, unhandled }, run, changes);
+  if (debtOf(source) !== null) changes.effects.push({ type: "debtChanged", runs: [source] });
   return run;
 }
 

@@ -68,6 +68,7 @@ export function applyUnhandled(
   const countsAsFailed =
     isOpenFailure(run) && readHead(changes, workflowId).runNumber === runNumber;
   if (isOwed && !countsAsFailed) indexOwing(run, record, true, changes);
+  if (isOwed) changes.effects.push({ type: "debtChanged", runs: [{ workflowId, runNumber }] });
   return APPLIED;
 }
 

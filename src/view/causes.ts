@@ -1,5 +1,5 @@
 /** Causes and bulk operations: their types in the HTTP API, and the wording that the page and the CLI share. */
-import type { LookReason } from "../api/description.ts";
+import type { LookReason, RunSummary } from "../api/description.ts";
 
 /** Runs that need attention for the same reason. The cause `other` stands for all beyond the 200 largest, and has only a count. */
 export interface CauseAnswer {
@@ -15,12 +15,17 @@ export interface CauseAnswer {
   readonly count: number;
   /** Number of runs that failed only because a child did. */
   readonly parents: number;
+  /** Absent if none of the runs owes anything. */
+  readonly owing?: Owing | undefined;
   /** Null unless the runs have failed. */
   readonly firstFailedAt: number | null;
   readonly lastFailedAt: number | null;
   /** The newest run that is not among `parents`. */
   readonly newestWorkflowId: string | null;
 }
+
+/** Numbers of ended runs by what they owe. */
+export type Owing = Readonly<Record<NonNullable<RunSummary["owes"]>, number>>;
 
 /** The body of `POST /bulk`. */
 export interface BulkRequest {
@@ -31,6 +36,8 @@ export interface BulkRequest {
   readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
   /** Only for `dismiss`. */
   readonly reason?: string | undefined;
+  /** Only for `dismiss` and `delete`: do not skip the failed runs that owe something. @defaultValue false */
+  readonly includeOwing?: boolean | undefined;
   /** Only for `fork`: "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
   /** Only for `fork`: whether the steps after the failure keep their results or run again. */
@@ -54,6 +61,8 @@ export interface BulkAnswer {
   readonly skipped: number;
   /** Those of `skipped` whose parent is not in the cause, and may have made up for them. Older nodes omit it. */
   readonly skippedChildren?: number | undefined;
+  /** Those of `skipped` that owe something. Older nodes omit it. */
+  readonly skippedOwing?: number | undefined;
   readonly refused: number;
   /** Error of the first refusal. */
   readonly refusal: string | null;
@@ -94,6 +103,29 @@ export function causeState({ reason, parents, count }: CauseAnswer): string {
   return `failed, and ${parents} ${parents === 1 ? "parent" : "parents"} with ${them}`;
 }
 
+/** Counts the runs that owe something; undefined if there are none. */
+export function countOwing(runs: readonly Pick<RunSummary, "owes">[]): Owing | undefined {
+  const owing = { compensation: 0, messages: 0 };
+  for (const { owes } of runs) if (owes !== undefined) owing[owes] += 1;
+  return owing.compensation + owing.messages === 0 ? undefined : owing;
+}
+
+/** Returns a text such as `1 owes a compensation, 2 have unhandled messages`; "" if no run owes anything. */
+export function owingText(
+  { compensation, messages }: Owing = { compensation: 0, messages: 0 },
+): string {
+  const texts = [
+    compensation > 0 && `${compensation} ${compensation === 1 ? "owes" : "owe"} a compensation`,
+    messages > 0 && `${messages} ${messages === 1 ? "has" : "have"} unhandled messages`,
+  ];
+  return texts.filter(Boolean).join(", ");
+}
+
+/** Returns what the runs of a cause owe, unless that is the cause itself. */
+export function causeDebts({ reason, owing }: CauseAnswer): string {
+  return reason === "compensation" || reason === "messages" ? "" : owingText(owing);
+}
+
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */
 export function repairOf({ reason, step }: CauseAnswer): "fork" | "retry" | null {
   if (reason === "blocked" && step !== null) return "fork";
@@ -119,7 +151,7 @@ export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): st
 /** Returns texts such as `78 completed`. It leaves out the runs that failed again, because the page links to those. */
 export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
-  const { skippedChildren = 0 } = bulk;
+  const { skippedChildren = 0, skippedOwing = 0 } = bulk;
   const isRepair = bulk.do === "fork" || bulk.do === "retry";
   const notRepaired = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
   const skipReason = isRepair ? notRepaired : "not failed";
@@ -127,7 +159,8 @@ export function bulkOutcomes(bulk: BulkAnswer): string[] {
     [completed, "completed"],
     [running, "in progress"],
     [isRepair ? done - completed - running - failedAgain : 0, "ended otherwise"],
-    [skipped - skippedChildren, `skipped (${skipReason})`],
+    [skipped - skippedChildren - skippedOwing, `skipped (${skipReason})`],
+    [skippedOwing, "skipped (a compensation or unhandled messages are owed)"],
     [skippedChildren, "skipped (a parent may have made up for the failure: fork or dismiss by id)"],
     [refused, `refused (${refusal})`],
   ] as const;

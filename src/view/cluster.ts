@@ -1,4 +1,5 @@
 /** The state of a cluster in sentences, for the health probe, the command line and the page. */
+import type { ClusterAnswer } from "../http/answers.ts";
 
 interface Member {
   readonly nodeId: string;
@@ -31,6 +32,19 @@ export function releaseWarning(backupTime: string, dueHandlers = 0): string {
   if (dueHandlers === 0) return steps;
   const runs = dueHandlers === 1 ? "1 ended run" : `${dueHandlers} ended runs`;
   return `${steps} The release starts the onFailure workflow of ${runs}; see raftwork cluster handlers.`;
+}
+
+/** Describes a stall: `Stalled: no node with the label "gpu" can run a step; video-7 is waiting`. */
+export function stallText({
+  description,
+  workflowId,
+  label,
+}: NonNullable<ClusterAnswer["stalled"]>): string {
+  const why =
+    label === undefined
+      ? description
+      : `no node with the label ${JSON.stringify(label)} can run a step`;
+  return `Stalled: ${why}${workflowId === undefined ? "" : `; ${workflowId} is waiting`}`;
 }
 
 /** Describes whether the cluster works, how many more nodes it can lose, and which links are broken. */

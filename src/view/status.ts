@@ -4,6 +4,7 @@ import type {
   PendingOperation,
   RunDescription,
   RunSummary,
+  StepWait,
 } from "../api/description.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import { lengthText, timesText } from "./format.ts";
@@ -25,7 +26,7 @@ export interface ShownOperation extends PendingOperation {
 /** The fields of a run that the sentence is built from. */
 export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
-    Partial<Pick<RunSummary, "needsLook" | "dismissal" | "workflowName" | "deadLetters">> {
+    Partial<Pick<RunSummary, "needsLook" | "owes" | "dismissal" | "workflowName" | "deadLetters">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly ShownOperation[];
   readonly approvals?: readonly { readonly toolName: string }[] | undefined;
@@ -49,35 +50,63 @@ export interface StatusSummary {
   readonly text: string;
   /** An error to show below the sentence; null if there is none. */
   readonly cause: string | null;
+  /** What a failed run owes, which `text` has too. */
+  readonly debt?: string | undefined;
 }
 
 /** Returns the line for a run in a list: the sentence, or the error itself if the sentence only reports that there is one. */
-export function briefOf({ mark, text, cause }: StatusSummary): string {
+export function briefOf({ mark, text, cause, debt }: StatusSummary): string {
   const isBare = mark === "failed" || text === BLOCKED;
   // Omit the error class, which the run's details show, and the workflow id, which the row already has.
   if (!isBare || cause === null) return text;
-  return cause
+  const error = cause
     .replace(/^[\w$]+: /, "")
     .replace(/^Workflow "[^"]*" (.)/, (_, first: string) => first.toUpperCase());
+  // The end of a long row is cut.
+  return debt === undefined ? error : `(${debt}) ${error}`;
 }
 
 const BLOCKED = "Blocked";
+
+/** What a run owes, as the end of a sentence. */
+export const DEBTS = {
+  compensation: "owes a compensation",
+  messages: "has unhandled messages",
+} as const;
+
+const STEP_WAITS: Readonly<Record<StepWait, string>> = {
+  queue: "its queue has no capacity",
+  worker: "no node has capacity",
+  label: "no node with its label can run it",
+  graph: "its graph does not let it start",
+  clusterHeld: "the cluster is held",
+  isolation: "steps that ran during several crashes start one at a time",
+  draining: "the leader is about to stop or to transfer leadership",
+  lease: "the leader has not heard from a majority",
+  log: "the log has no capacity",
+  replay: "its run is being replayed",
+  decision: "its run first records a marker or handles updates",
+  cancellation: "its run first handles a cancellation",
+  ending: "its run is ending",
+  dispatch: "the leader is about to start it",
+};
 
 /** Operations that only write to the log. A run does not wait for them longer than for a commit. */
 const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", "send", "update"]);
 
 /** Returns the status of a run at `now`, which is machine time in ms. */
 export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
+  const status = summaryOf(run, now);
   if (run.needsLook === "compensation" || run.needsLook === "messages") {
-    const unhandled =
-      run.status === "running" ? "refuses messages, its history is full" : "has unhandled messages";
-    const { text } = summarizeStatus({ ...run, needsLook: null }, now);
-    return {
-      mark: "look",
-      text: `${text}; ${run.needsLook === "messages" ? unhandled : "owes a compensation"}`,
-      cause: null,
-    };
+    const debt =
+      run.status === "running" ? "refuses messages, its history is full" : DEBTS[run.needsLook];
+    return { mark: "look", text: `${status.text}; ${debt}`, cause: null };
   }
+  const debt = run.owes && DEBTS[run.owes];
+  return debt === undefined ? status : { ...status, text: `${status.text}; ${debt}`, debt };
+}
+
+function summaryOf(run: StatusInput, now: number): StatusSummary {
   const { rootCause: cause, startedAt, closedAt } = run;
   const length = lengthText((closedAt ?? now) - startedAt);
   switch (run.status) {
@@ -85,10 +114,10 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
       if (run.needsLook === "schedule") {
         if (run.workflowName === SCHEDULE_WORKFLOW)
           return { mark: "look", text: "Cannot start its runs", cause };
-        const { text } = runningOf(run, now);
+        const { text } = withStepWaits(run, now);
         return { mark: "look", text: `${text}; blocking its schedule`, cause };
       }
-      return runningOf(run, now);
+      return withStepWaits(run, now);
     case "completed":
       return { mark: "done", text: `Completed in ${length}`, cause: null };
     case "failed":
@@ -166,6 +195,29 @@ export function owedTexts(
   return all.length === 0 ? lines : [...lines, `Has not handled: ${shown.join(", ")}. ${advice}`];
 }
 
+const WAITING = "Waiting to start";
+
+/** Returns the status of an open run with the leader's reasons why its steps have not started. */
+function withStepWaits(run: StatusInput, now: number): StatusSummary {
+  const status = runningOf(run, now);
+  const byReason = new Map<string, PendingOperation[]>();
+  for (const step of run.isHeld === true ? [] : run.pendingOperations) {
+    const { waitingFor, label } = step;
+    if (waitingFor === undefined) continue;
+    // A newer leader may have other reasons.
+    const reason =
+      label === undefined
+        ? (STEP_WAITS[waitingFor] ?? waitingFor)
+        : `no node with the label ${JSON.stringify(label)} can run it`;
+    if (!byReason.has(reason)) byReason.set(reason, []);
+    byReason.get(reason)?.push(step);
+  }
+  if (byReason.size === 0) return status;
+  const waits = [...byReason].map(([reason, steps]) => `${namesText(steps)}: ${reason}`).join("; ");
+  const before = status.text.startsWith(WAITING) ? WAITING : `${status.text}; waiting to start`;
+  return { ...status, text: `${before} ${waits}` };
+}
+
 function runningOf(run: StatusInput, now: number): StatusSummary {
   const { waitingFor, rootCause, pauseReason, pendingOperations, approvals = [] } = run;
   if (waitingFor === "definition") {
@@ -218,8 +270,7 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
   if (worst !== undefined) {
     return { mark: "waits", text: failingText(worst, now), cause: worst.lastError };
   }
-  if (due.length > 0)
-    return { mark: "waits", text: `Waiting to start ${namesText(due)}`, cause: null };
+  if (due.length > 0) return { mark: "waits", text: `${WAITING} ${namesText(due)}`, cause: null };
   // Only an idle run is evicted, but what it waits for may be unknown until it is loaded again.
   if (operations.length === 0 && !run.isEvicted)
     return { mark: "works", text: "Running", cause: null };

@@ -234,8 +234,8 @@ export class WorkflowEngine implements ExecutorOwner {
     const slot = this.#slots.get(name);
     const { term, gate } = this.#dispatcher;
     const reasons: StepsOnNode["reasons"] = [];
-    for (const [key, wait] of slot === undefined || term === null ? [] : gate.waitsOf(slot))
-      if (wait !== "paused" && wait !== "retryDelay") reasons.push([key, wait]);
+    for (const [key, wait, label] of slot === undefined || term === null ? [] : gate.waitsOf(slot))
+      if (wait !== "paused" && wait !== "retryDelay") reasons.push([key, wait, label]);
     return { ...stepsOnNode(slot, (run && this.assigned?.attemptsOf(run)) ?? []), reasons };
   }
 

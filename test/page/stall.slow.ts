@@ -5,8 +5,10 @@ import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { serve } from "raftwork/server";
 import { expect, onTestFinished, test } from "vitest";
+import { Shell } from "../cli/support/transcripts.ts";
 import { got } from "../server/support/served.ts";
 import { openBrowser, openPage } from "./browser.ts";
+import { checkAccess } from "./tasks.ts";
 
 const render = defineWorkflow({ name: "render", version: 1 }, async (ctx) =>
   ctx.step("render", () => "done", { runOn: { label: "gpu" } }),
@@ -29,8 +31,24 @@ test("a stall shows in the header and the metrics until it ends", async () => {
   expect(metrics).toMatch(/\nraftwork_stalled_seconds\{reason="label"\} [1-9]/);
   expect(metrics).toContain('\nraftwork_stalled_seconds{reason="lease"} 0\n');
   expect((await got(`${url}api/v1/runs/w`)).body).toMatchObject({
-    pendingOperations: [{ waitingFor: "label" }],
+    pendingOperations: [{ waitingFor: "label", label: "gpu" }],
   });
+  const stall = 'Stalled: no node with the label "gpu" can run a step; w is waiting';
+  const status = 'Waiting to start render: no node with the label "gpu" can run it';
+  expect(await warning.innerText()).toBe(stall);
+  await warning.click();
+  await page.locator(".status-banner").getByText(status).waitFor();
+  for (const width of [1440, 390]) {
+    await page.setViewportSize({ width, height: 900 });
+    await checkAccess(page);
+  }
+  await page.goto(`${url}?page=cluster`);
+  await page.getByRole("main").getByText(stall).waitFor();
+  await checkAccess(page);
+  const shell = new Shell(url);
+  onTestFinished(() => shell.close());
+  expect(await shell.run("raftwork cluster info")).toContain(stall);
+  expect(await shell.run("raftwork describe w")).toContain(status);
   await run.terminate();
   await warning.waitFor({ state: "detached" });
 });

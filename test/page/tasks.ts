@@ -133,7 +133,7 @@ interface Axe {
 }
 
 /** Expects that axe-core finds no violation, and that nothing is wider than the screen. */
-async function checkAccess(page: Page): Promise<void> {
+export async function checkAccess(page: Page): Promise<void> {
   // Unlike a script tag, this is not subject to the page's content security policy.
   if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(AXE);
   const found = await page.evaluate(async () => {

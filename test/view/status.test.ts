@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { STEP_WAITS } from "../../src/api/description.ts";
 import { eventText } from "../../src/view/events.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { runningSteps } from "../../src/view/running-steps.ts";
@@ -24,6 +25,38 @@ function statusText(options: Partial<StatusInput>, now = 1000): string {
 function waitsFor(...operations: readonly { key: string; kind: string; nextAttemptAt?: number }[]) {
   return { pendingOperations: operations.map((one) => ({ ...operation, ...one })) };
 }
+
+describe("a step that waits to start", () => {
+  const step = { ...operation, key: "step:render#0", kind: "step", startedAt: null };
+
+  test("has a sentence of its own for every reason", () => {
+    const texts = STEP_WAITS.map((waitingFor) =>
+      statusText({ pendingOperations: [{ ...step, waitingFor }] }),
+    );
+    for (const text of texts) expect(text).toMatch(/^waits: Waiting to start render: \w+ \w+/);
+    expect(new Set(texts).size).toBe(STEP_WAITS.length);
+  });
+
+  const gpu = { ...step, waitingFor: "label", label: "gpu" } as const;
+  const why = 'render: no node with the label "gpu" can run it';
+  test.each([
+    [`waits: Waiting to start ${why}`, [gpu]],
+    [
+      `works: Running pack; waiting to start ${why}`,
+      [{ ...step, key: "step:pack#0", startedAt: 1 }, gpu],
+    ],
+    [`waits: render failed once, retrying now; waiting to start ${why}`, [{ ...gpu, attempt: 1 }]],
+    [
+      `waits: Waiting to start ${why}; mail and 1 more: its queue has no capacity`,
+      [
+        gpu,
+        ...[0, 1].map((at) => ({ ...step, key: `step:mail#${at}`, waitingFor: "queue" as const })),
+      ],
+    ],
+  ])("%s", (expected, pendingOperations) => {
+    expect(statusText({ pendingOperations })).toBe(expected);
+  });
+});
 
 describe("run status", () => {
   test.each([

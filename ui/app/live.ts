@@ -72,6 +72,8 @@ export async function signOut(): Promise<void> {
 document.addEventListener("visibilitychange", () => void connect());
 
 function open(): void {
+  // While `connect` has waited, the tab may have been hidden, or connected by a later call.
+  if (document.hidden || source !== null) return;
   const opened = new EventSource(`${API}/changes`);
   source = opened;
   opened.addEventListener("changes", (event: MessageEvent<string>) => {

@@ -2,6 +2,7 @@
 
 import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/http/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
+import { stallText } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { hasDatabase } from "../app/api.ts";
 import { now } from "../app/clock.ts";
@@ -21,6 +22,7 @@ export function ClusterPage() {
       {known === null && <Loading />}
       {known !== null && (
         <>
+          {known.stalled && <p class="problem">{stallText(known.stalled)}.</p>}
           <p>{known.standing}</p>
           <Members members={known.members} brokenLinks={known.brokenLinks} />
           <Figures />

@@ -1,8 +1,8 @@
 /** The warning in the top bar while the cluster is not healthy. */
-import type { BrokenLinkAnswer, MemberAnswer } from "../../src/http/answers.ts";
-import { hasBrokenLink } from "../../src/view/cluster.ts";
+import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/http/answers.ts";
+import { hasBrokenLink, stallText } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
-import { follow, linkTo } from "../app/address.ts";
+import { type Address, follow, linkTo } from "../app/address.ts";
 import { hasQuorum } from "../app/api.ts";
 import { cluster } from "./cluster-state.ts";
 
@@ -22,23 +22,30 @@ export function noQuorumText(): string {
   return database.isReachable ? "No leader" : "Database unreachable";
 }
 
-/** Names all troubles, the worst first, and links to the cluster page. */
+/** Returns the address of a run that waits in a stall; null if none is known. */
+function stalledRun(stalled: ClusterAnswer["stalled"]): Partial<Address> | null {
+  const run = stalled?.workflowId;
+  return run === undefined ? null : { page: "runs", run, number: null, at: null };
+}
+
+/** Names all troubles, the worst first, and links to a run that is stalled, or to the cluster page. */
 export function Trouble() {
   const { members = [], brokenLinks = [], held, stalled, deletedAfterMs } = cluster.value ?? {};
   const down = members.filter((member) => memberState(member, brokenLinks) === "down");
   const troubles = [
     !hasQuorum.value && noQuorumText(),
-    stalled !== undefined && `Stalled: ${stalled.description}`,
+    stalled !== undefined && stallText(stalled),
     held !== undefined && "Cluster held",
     down.length === 1 && `${down[0]?.nodeId} is down`,
     down.length > 1 && `${down.length} nodes are down`,
     brokenLinks.length > 0 && "Broken links",
     deletedAfterMs !== undefined && `retention.runs frees ids after ${lengthText(deletedAfterMs)}`,
   ].filter((text) => text !== false);
+  const target = (hasQuorum.value && stalledRun(stalled)) || ({ page: "cluster" } as const);
   return (
     <span class="trouble" aria-live="assertive">
       {troubles.length > 0 && (
-        <a href={linkTo({ page: "cluster" })} onClick={follow({ page: "cluster" })}>
+        <a href={linkTo(target)} onClick={follow(target)} title={troubles.join("\n")}>
           {troubles.join(" · ")}
         </a>
       )}

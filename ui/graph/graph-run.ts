@@ -10,7 +10,8 @@ import { type DrawnGraph, readDrawing } from "./read-drawing.ts";
 
 /** Executions of one node by outcome, as in src/graph/graph-report.ts. */
 export type NodeCounts = Readonly<
-  Record<"done" | "executing" | "waiting" | "failed" | "abandoned", number>
+  Record<"done" | "executing" | "waiting" | "failed" | "abandoned", number> &
+    Partial<Record<"discarded" | "handled", number>>
 >;
 
 /** A graph run at one moment. */

@@ -21,13 +21,24 @@ const HEIGHT = 38;
 const PADDING = 30;
 const GAP = 10;
 const NAME_MAX = 220;
-const OUTCOMES = ["done", "executing", "waiting", "failed", "abandoned"] as const;
+const OUTCOMES = [
+  "done",
+  "executing",
+  "waiting",
+  "failed",
+  "abandoned",
+  "discarded",
+  "handled",
+] as const;
 /** A node has the state of the first of these outcomes that one of its executions has. */
 const STATES = [
   ["failed", "failed"],
   ["executing", "works"],
   ["waiting", "waits"],
   ["abandoned", "abandoned"],
+  ["done", "done"],
+  ["discarded", "abandoned"],
+  ["handled", "abandoned"],
 ] as const;
 /** The waits of executions that do not count as executing. */
 const BEFORE_START = new Set(["delay", "canStart", "concurrency", "join"]);
@@ -87,16 +98,18 @@ function summaryOf({ name, started }: DrawnNode, graph: GraphRun): { state: stri
   const counts = graph.counts.get(name);
   const present = OUTCOMES.filter((outcome) => (counts?.[outcome] ?? 0) > 0);
   // A join has no execution until it starts.
-  const [, found = counts === undefined ? "waits" : "done"] =
-    STATES.find(([outcome]) => present.includes(outcome)) ?? [];
+  const [, found = "waits"] = STATES.find(([outcome]) => present.includes(outcome)) ?? [];
   const isIdle = run.value?.graph?.waits.some(
     ({ nodeName, waitsFor, count }) =>
       nodeName === name && !BEFORE_START.has(waitsFor) && count >= (counts?.executing ?? 0),
   );
   const state = found === "works" && isIdle === true ? "waits" : found;
-  const isMixed = present.includes("failed") || present.includes("abandoned");
+  const isMixed = present.some((outcome) => !["done", "executing", "waiting"].includes(outcome));
   if (!isMixed) return { state, text: started > 1 ? `× ${started}` : "" };
-  return { state, text: present.map((outcome) => `${counts?.[outcome]} ${outcome}`).join(", ") };
+  const texts = present.map(
+    (one) => `${counts?.[one]} ${one === "handled" ? "failed and handled" : one}`,
+  );
+  return { state, text: texts.join(", ") };
 }
 
 function Graph({ graph, layout }: { readonly graph: GraphRun; readonly layout: Layout }) {

@@ -3,6 +3,7 @@
 import { useSignal } from "@preact/signals";
 import type { RunAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
+import { DEBTS } from "../../src/view/status.ts";
 import { navigate } from "../app/address.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
@@ -16,7 +17,7 @@ import { ForkDialog } from "./fork-dialog.tsx";
 import { readFullEvents, refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
-type OpenDialog = "signal" | RunAction | null;
+type OpenDialog = "signal" | "compensation" | RunAction | null;
 
 /** How long the "Copied" notice is shown. */
 const COPIED_MS = 2000;
@@ -73,6 +74,11 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
       {may("cancel") && (
         <button type="button" onClick={openDialog("cancel")}>
           Cancel
+        </button>
+      )}
+      {mayOperate.value && run.owes === "compensation" && run.status !== "continuedAsNew" && (
+        <button type="button" class="main" onClick={openDialog("compensation")}>
+          Retry compensation
         </button>
       )}
       {may("fork") && (
@@ -148,6 +154,7 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
         onClose={onClose}
       >
         <p>{text}</p>
+        {dialog === "dismiss" && <Debt run={run} />}
         {isDanger && <ConfirmId workflowId={run.workflowId} />}
         <Reason />
       </Dialog>
@@ -155,6 +162,8 @@ function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
   }
   if (dialog === "delete") return <DeleteDialog run={run} onClose={onClose} />;
   if (dialog === "fork") return <ForkDialog run={run} event={null} onClose={onClose} />;
+  if (dialog === "compensation")
+    return <ForkDialog run={run} event={null} owed={run.owedCompensations[0]} onClose={onClose} />;
   if (dialog === "rerun") {
     const submit = async (): Promise<void> => {
       await sendOnce(path("/rerun"), {}, { params });
@@ -191,6 +200,7 @@ function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog
       onClose={onClose}
     >
       <p>{ACTION_LABELS.delete.text}</p>
+      <Debt run={run} />
       <ConfirmId workflowId={workflowId} />
       {hasOthers && (
         <label class="check">
@@ -205,6 +215,21 @@ function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog
         </label>
       )}
     </Dialog>
+  );
+}
+
+/** Warns that what the run owes is given up, or what the children owe that go with it. */
+function Debt({ run }: { readonly run: RunAnswer }) {
+  const owing = [run, run.failedBecauseOf, ...run.children].find((one) => one?.owes !== undefined);
+  return (
+    owing?.owes && (
+      <p>
+        <b>
+          {owing === run ? "This run" : `Its child ${owing.workflowId}`} {DEBTS[owing.owes]}.
+        </b>{" "}
+        What a run owes is given up when it is dismissed or deleted.
+      </p>
+    )
   );
 }
 
@@ -240,7 +265,9 @@ function SignalFields({ run }: { readonly run: RunAnswer }) {
         {declared.length > 0 ? (
           <select name="name">
             {names.map((name) => (
-              <option key={name}>{name}</option>
+              <option key={name} value={name}>
+                {name}
+              </option>
             ))}
           </select>
         ) : (

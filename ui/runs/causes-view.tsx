@@ -5,9 +5,11 @@ import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
 import {
   bulkOutcomes,
   bulkTitle,
+  causeDebts,
   causePlace,
   causeState,
   causeTitle,
+  owingText,
   repairOf,
 } from "../../src/view/causes.ts";
 import { lengthText } from "../../src/view/format.ts";
@@ -123,6 +125,7 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
         {causePlace(cause)}
         {state !== "" && " · "}
         <span>{state}</span>
+        {causeDebts(cause) !== "" && <b class="look">{causeDebts(cause)}</b>}
       </p>
       {action !== null && mayOperate.value && (
         <div class="cause-actions">
@@ -166,7 +169,11 @@ function BulkDialog({
 }) {
   const shown = useSignal(first);
   const cause = shown.value;
-  const runs = runsText(cause.count);
+  const includeOwing = useSignal(false);
+  const { compensation = 0, messages = 0 } = cause.owing ?? {};
+  const owing = action === "dismiss" || action === "delete" ? compensation + messages : 0;
+  const count = cause.count - (includeOwing.value ? 0 : owing);
+  const runs = runsText(count);
   const label =
     action === "discard"
       ? `Discard the dead letters of ${runs}`
@@ -176,7 +183,8 @@ function BulkDialog({
   const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
   const submit = async (form: FormData): Promise<void> => {
     try {
-      await startBulk(cause, action, { ...preview.chosen, reason: textField(form, "reason") });
+      const options = { reason: textField(form, "reason"), includeOwing: includeOwing.value };
+      await startBulk(cause, action, { ...preview.chosen, ...options });
     } catch (error) {
       // If the cause has grown, ask again for its present runs.
       await refresh();
@@ -195,7 +203,7 @@ function BulkDialog({
       title={`${label}?`}
       verb={label}
       isDanger={action === "delete" || action === "discard"}
-      isPending={preview.isPending}
+      isPending={preview.isPending || count === 0}
       onSubmit={submit}
       onClose={close}
     >
@@ -210,8 +218,17 @@ function BulkDialog({
           " A flow node starts over: it repeats its steps and children, and waits for its signals again."}
       </p>
       {preview.view}
+      {owing > 0 && (
+        <label class="check">
+          <input type="checkbox" onChange={() => (includeOwing.value = !includeOwing.value)} />
+          <span>
+            <b>{owingText(cause.owing)}.</b> Include {owing === 1 ? "it" : "them"}, and give up what
+            is owed
+          </span>
+        </label>
+      )}
       {action === "dismiss" && <Reason />}
-      {action === "delete" && <ConfirmCount count={cause.count} />}
+      {action === "delete" && <ConfirmCount count={count} />}
       {action === "fork" && cause.parents > 0 && (
         <p>
           <b>Children are resumed too.</b> Each continues from its failure, under the fork of its

@@ -56,10 +56,16 @@ function stored(): Storage | null {
 export async function startBulk(
   { id: cause, count, lastFailedAt }: CauseAnswer,
   action: BulkAnswer["do"],
-  { reason, afterFailure }: Pick<BulkRequest, "reason" | "afterFailure">,
+  {
+    reason,
+    afterFailure,
+    includeOwing,
+  }: Pick<BulkRequest, "reason" | "afterFailure" | "includeOwing">,
 ): Promise<void> {
   const options =
-    action === "fork" ? { children: "resume", afterFailure } : { reason: reason || undefined };
+    action === "fork"
+      ? { children: "resume", afterFailure }
+      : { reason: reason || undefined, includeOwing: includeOwing || undefined };
   const confirmed = action !== "fork" && action !== "retry" ? { count, lastFailedAt } : undefined;
   const body = { filter: { cause }, do: action, confirmed, ...options };
   const started = await send<BulkAnswer>("/bulk", body);

@@ -7,6 +7,7 @@ import type {
   StartedAnswer,
 } from "../../src/http/answers.ts";
 import { eventText } from "../../src/view/events.ts";
+import { operationName } from "../../src/view/operation-name.ts";
 import { navigate } from "../app/address.ts";
 import { runPath } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
@@ -21,16 +22,19 @@ interface ForkProps {
   readonly run: RunAnswer;
   /** The first event that is not copied; null to fork from the failure. */
   readonly event: HistoryEventAnswer | null;
+  /** Key of an owed compensation from which to fork instead. */
+  readonly owed?: string | undefined;
   readonly onClose: () => void;
 }
 
 /** Asks for the options, starts the fork and opens it. */
-export function ForkDialog({ run: current, event, onClose }: ForkProps) {
+export function ForkDialog({ run: current, event, owed: currentOwed, onClose }: ForkProps) {
   // The page may move on to a fork of the run, for which the user has not chosen.
-  const run = useSignal(current).value;
+  const { run, owed } = useSignal({ run: current, owed: currentOwed }).value;
+  const from = owed ?? event?.index;
   const sendOnce = useSendOnce();
   const isForChild = useSignal(false);
-  const origin = event === null ? run.failedBecauseOf : null;
+  const origin = from === undefined ? run.failedBecauseOf : null;
   const child = origin?.isNewest === true && allows(origin, "fork") ? origin : null;
   const { workflowId, runNumber, workflowName, workflowVersion, status, forkFrom } =
     (isForChild.value && child) || run;
@@ -46,7 +50,7 @@ export function ForkDialog({ run: current, event, onClose }: ForkProps) {
   const chosen = useSignal<string | null>(null);
   const keepSignals = useSignal(true);
   const choices = {
-    ...(event === null ? {} : { from: event.index }),
+    ...(from === undefined ? {} : { from }),
     keepSignals: keepSignals.value,
     children: "resume",
   } as const;
@@ -54,7 +58,7 @@ export function ForkDialog({ run: current, event, onClose }: ForkProps) {
     path: runPath(workflowId, "/fork/preview"),
     run: runNumber,
     body: { ...choices, workflowId: isSameId ? undefined : "preview" },
-    forkFrom: event === null ? forkFrom : undefined,
+    forkFrom: from === undefined ? forkFrom : undefined,
   });
   const submit = async (form: FormData): Promise<void> => {
     const version = Number(form.get("version") ?? workflowVersion);
@@ -69,7 +73,7 @@ export function ForkDialog({ run: current, event, onClose }: ForkProps) {
     navigate({ run: fork.workflowId, number: null, at: null });
     await refresh();
   };
-  const { title, verb, text } = textsOf({ workflowId, forkFrom }, event);
+  const { title, verb, text } = textsOf({ workflowId, forkFrom }, event, owed);
   return (
     <Dialog
       title={title}
@@ -119,7 +123,12 @@ export function ForkDialog({ run: current, event, onClose }: ForkProps) {
 function textsOf(
   { workflowId, forkFrom }: Pick<RunRow, "workflowId" | "forkFrom">,
   event: HistoryEventAnswer | null,
+  owed: string | undefined,
 ): { title: string; verb: string; text: string } {
+  if (owed !== undefined) {
+    const text = "A new run starts at this compensation, and continues to undo the saga.";
+    return { title: `Retry ${operationName(owed).name}?`, verb: "Retry compensation", text };
+  }
   if (event !== null) {
     const text =
       "A new run starts with the results of the steps completed before this event. Only the later steps run again.";

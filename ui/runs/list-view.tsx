@@ -5,6 +5,7 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import type { RunRow } from "../../src/http/answers.ts";
 import { address, isOpen } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
+import { lazy } from "../parts/lazy.tsx";
 import { Causes, LeaveCause } from "./causes-view.tsx";
 import { RunChart } from "./chart-view.tsx";
 import { rowKey } from "./feed.ts";
@@ -22,8 +23,9 @@ import {
   rows,
   showHeld,
 } from "./run-list.ts";
-import { failures, selected, toggle } from "./selection.ts";
-import { SelectionBar } from "./selection-bar.tsx";
+import { bulkProgress, failures, selected, toggle } from "./selection.ts";
+
+const SelectionBar = lazy(async () => (await import("./selection-bar.tsx")).SelectionBar);
 
 const ROW = 58;
 /** Number of extra lines rendered above and below the viewport. */
@@ -46,7 +48,7 @@ export function RunList() {
           {listError}
         </p>
       )}
-      <SelectionBar />
+      {(selected.value.size > 0 || bulkProgress.value !== null) && <SelectionBar />}
     </section>
   );
 }

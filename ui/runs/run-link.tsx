@@ -1,7 +1,7 @@
 /** A run in a list: its status icon, id, workflow, status text and activity strip. */
 import type { ForkedRunAnswer, RunRow } from "../../src/http/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
-import { briefOf, summarizeStatus } from "../../src/view/status.ts";
+import { briefOf, DEBTS, summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { clockText } from "../parts/clock-text.ts";
@@ -27,7 +27,10 @@ export function RunLink({ row, refusal }: RunLinkProps) {
   const hasPeriod = page === "runs" && (from !== "" || to !== "");
   const standing = summarizeStatus(row, now.value);
   const { mark } = standing;
-  const brief = resumedAs ? `Failed, resumed as ${forkName(row, resumedAs)}` : briefOf(standing);
+  const debt = row.owes === undefined ? "" : `; ${DEBTS[row.owes]}`;
+  const brief = resumedAs
+    ? `Failed, resumed as ${forkName(row, resumedAs)}${debt}`
+    : briefOf(standing);
   const target = runAddress(row);
   return (
     <a

@@ -1,6 +1,7 @@
 /** The bar below the list while runs are selected: bulk actions, their progress and their failures. */
 import { type Signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { countOwing, owingText } from "../../src/view/causes.ts";
 import { address } from "../app/address.ts";
 import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
@@ -28,13 +29,12 @@ import {
 /** Maximum number of runs that "Select all" loads. */
 const LOADED_MAX = 5000;
 
-/** Renders nothing unless runs are selected or a bulk action has progress to show. */
+/** Shown while runs are selected, or a bulk action has progress to show. */
 export function SelectionBar() {
   const pendingAction = useSignal<RunAction | null>(null);
   const isLoading = useSignal(false);
   const { size } = selected.value;
   const progress = bulkProgress.value;
-  if (size === 0 && progress === null) return null;
   const isBusy = progress !== null && !progress.isOver;
   const act = (action: RunAction): void => {
     if (ACTION_LABELS[action].text === "") void applyToSelected(action, {});
@@ -181,6 +181,7 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
     runNumber,
   }));
   const count = runs.length;
+  const debts = owingText(countOwing(applicableRuns(action)));
   const isDanger = action === "terminate" || action === "delete";
   const body = { runs, children: "resume" } as const;
   const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
@@ -202,6 +203,11 @@ function ActionDialog({ action, onClose }: ActionDialogProps) {
       onClose={onClose}
     >
       <p>{text}</p>
+      {(action === "dismiss" || action === "delete") && debts !== "" && (
+        <p>
+          <b>{debts}.</b> What is owed is given up.
+        </p>
+      )}
       {preview.view}
       {isDanger && <ConfirmCount count={count} />}
       {action !== "rerun" && action !== "fork" && action !== "delete" && <Reason />}

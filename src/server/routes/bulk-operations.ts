@@ -9,7 +9,7 @@ import type { DeadLetter } from "../../api/description.ts";
 import { RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { RequestRefusedError } from "../../http/errors.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
-import type { RunName } from "../../model/state/state-keys.ts";
+import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts";
 import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
@@ -66,7 +66,8 @@ export class BulkOperations {
       !isOver &&
       request.do === body.do &&
       request.filter.cause === body.filter.cause &&
-      request.afterFailure === body.afterFailure;
+      request.afterFailure === body.afterFailure &&
+      request.includeOwing === body.includeOwing;
     const known = this.#all.get(id) ?? this.list().find(isSame);
     if (known !== undefined) return known;
     if (cause && body.confirmed) checkConfirmed(cause.answer, body.confirmed);
@@ -107,8 +108,17 @@ export class BulkOperation {
   readonly #failed: ListedName[] = [];
   /** Runs that were still open at the last report. */
   readonly #open = new Set<Repaired>();
-  readonly #counts = { done: 0, skipped: 0, skippedChildren: 0, refused: 0, completed: 0 };
+  readonly #counts = {
+    done: 0,
+    skipped: 0,
+    skippedChildren: 0,
+    skippedOwing: 0,
+    refused: 0,
+    completed: 0,
+  };
   readonly #fixed: Pick<BulkAnswer, "nodeId" | "startedAt" | "matched">;
+  /** For `delete`, which removes the earlier runs of an id too: the ids of which such a run owes something. */
+  readonly #owingIds: WorkflowIds;
   #refusal: { readonly code: string; readonly message: string } | null = null;
 
   constructor(id: string, { node, body }: BulkCall, matched: number) {
@@ -116,6 +126,9 @@ export class BulkOperation {
     this.id = id;
     this.request = body;
     this.#fixed = { nodeId, startedAt, matched };
+    const { owing } = node.core.group.reader.state.machine.troubled;
+    const keys = body.do === "delete" ? [...owing.keys()] : [];
+    this.#owingIds = new Set(keys.map((key) => parseStatusKey(key).workflowId));
   }
 
   /** True once every run has been handled. */
@@ -137,7 +150,7 @@ export class BulkOperation {
       const { calls, reader } = node.core.group;
       const found = await calls.readMachine(node.bounds(), () => reader.statusSummary(name));
       const { needsLook, historyLength = 0 } = found ?? {};
-      const { do: action, children, afterFailure, reason } = this.request;
+      const { do: action, children, afterFailure, reason = "", includeOwing } = this.request;
       if (needsLook === "deadLetter" && found?.startedAt === startedAt)
         return await this.#settle(found, call);
       const applies =
@@ -152,6 +165,11 @@ export class BulkOperation {
         if (parentId !== undefined && !ids.has(parentId)) this.#counts.skippedChildren += 1;
         return;
       }
+      if (this.#wouldWriteOff(found)) {
+        this.#counts.skipped += 1;
+        this.#counts.skippedOwing += 1;
+        return;
+      }
       const run = client.runAt(name);
       if (action === "fork") {
         const fork = await run.fork({ queued: true, children, afterFailure });
@@ -160,7 +178,8 @@ export class BulkOperation {
         await run.retry();
         // A retry adds one event. A run that is blocked again adds none.
         this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
-      } else if (action === "dismiss") await run.dismiss({ reason });
+      } else if (action === "dismiss")
+        await calls.dismiss(name, reason, node.bounds(), !includeOwing);
       // All runs of the id go, unless one has started since the check.
       else await calls.delete({ workflowId, runNumber: null }, false, node.bounds(), found);
       this.#counts.done += 1;
@@ -177,6 +196,13 @@ export class BulkOperation {
       this.#refusal ??= { code, message };
       call.auditRun(workflowId, code);
     }
+  }
+
+  /** True if the action would erase a debt that the operator has not asked to erase. The causes of debts ask for that. */
+  #wouldWriteOff({ workflowId, needsLook, owes }: RunStatusSummary): boolean {
+    const { do: action, includeOwing = false } = this.request;
+    if (includeOwing || (action !== "dismiss" && action !== "delete")) return false;
+    return needsLook === "failed" && (owes !== undefined || this.#owingIds.has(workflowId));
   }
 
   /** Retries or discards those dead letters of a run that have the cause. */

@@ -34,6 +34,7 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
       v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
     ),
     reason: v.optional(v.string()),
+    includeOwing: v.optional(v.boolean()),
     children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
     afterFailure,
   }),
@@ -49,6 +50,10 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
     (body) => body.do === "dismiss" || body.reason === undefined,
     "Expected reason only with dismiss",
   ),
+  v.check(
+    (body) => body.do === "dismiss" || body.do === "delete" || body.includeOwing === undefined,
+    "Expected includeOwing only with dismiss or delete",
+  ),
 );
 
 const nullableText = v.nullable(v.string());
@@ -63,6 +68,7 @@ const bulkAnswer: v.GenericSchema<BulkAnswer> = v.object({
   done: number,
   skipped: number,
   skippedChildren: v.optional(number),
+  skippedOwing: v.optional(number),
   refused: number,
   refusal: nullableText,
   completed: number,
@@ -88,6 +94,7 @@ const causeAnswer = v.object({
   reason: v.nullable(v.picklist(REASONS)),
   count: number,
   parents: number,
+  owing: v.optional(v.object({ compensation: number, messages: number })),
   firstFailedAt: v.nullable(number),
   lastFailedAt: v.nullable(number),
   newestWorkflowId: nullableText,

@@ -7,15 +7,16 @@
  * Messages are values. For callers who may not see values, causes are formed without them, so that neither an id nor a count depends on one.
  */
 import { createHash } from "node:crypto";
-import type { LookReason } from "../../api/description.ts";
+import type { LookReason, RunSummary } from "../../api/description.ts";
 import { listRequest } from "../../api/list-request.ts";
 import type { ListAnswer } from "../../api/service.ts";
+import { debtOf } from "../../machine/owed.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { readFields } from "../../model/failure.ts";
 import { isOpenFailure } from "../../model/run-record.ts";
 import { parseStatusKey, type RunName } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
-import type { CauseAnswer } from "../../view/causes.ts";
+import { type CauseAnswer, countOwing } from "../../view/causes.ts";
 import { operationName } from "../../view/operation-name.ts";
 import { worstFirst } from "../../view/status.ts";
 import type { ServedNode } from "../base/served-node.ts";
@@ -34,6 +35,7 @@ interface Member extends ListedName {
   readonly closedAt: number | null;
   /** Workflow id of the child whose error ended this run. */
   readonly child: string | null;
+  readonly owes: RunSummary["owes"];
 }
 
 /** A cause and its runs. */
@@ -147,7 +149,7 @@ export class Causes {
     await node.inSlices(groups.values(), (group) => {
       if (!largest.has(group)) for (const run of group.runs) runs.push(run);
     });
-    return runs.length === 0 ? causes : [...causes, { answer: other(runs.length), runs }];
+    return runs.length === 0 ? causes : [...causes, { answer: other(runs), runs }];
   }
 
   /** Brings the cache up to date and returns it. */
@@ -239,6 +241,7 @@ function failedMember({ core }: ServedNode, workflowId: string): Member | null {
     startedAt,
     closedAt,
     reason: "failed",
+    owes: debtOf(run) ?? undefined,
     step: typeof stepName === "string" ? stepName : null,
     child: typeof child === "string" ? child : null,
     error: shortened(`${name}: ${message}`),
@@ -265,6 +268,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
     reason,
     step: nodeName ?? (key === undefined ? null : operationName(key).name),
     child: null,
+    owes: run.owes,
     error: shortened(run.rootCause ?? ""),
   };
 }
@@ -353,6 +357,7 @@ function causeOf(group: Group, areHidden: boolean): Cause {
     error: areHidden ? null : group.error.join(""),
     count: runs.length,
     parents,
+    owing: countOwing(runs),
     firstFailedAt: isFailed ? group.firstFailedAt : null,
     lastFailedAt: isFailed ? group.lastFailedAt : null,
     newestWorkflowId: newest.workflowId,
@@ -360,10 +365,11 @@ function causeOf(group: Group, areHidden: boolean): Cause {
   return { answer, runs };
 }
 
-function other(count: number): CauseAnswer {
+function other(runs: readonly Member[]): CauseAnswer {
   const absent = { workflowName: null, step: null, reason: null, error: null };
   const times = { firstFailedAt: null, lastFailedAt: null };
-  return { id: "other", count, parents: 0, newestWorkflowId: null, ...absent, ...times };
+  const counts = { count: runs.length, parents: 0, owing: countOwing(runs) };
+  return { id: "other", ...counts, newestWorkflowId: null, ...absent, ...times };
 }
 
 /** Returns eight hexadecimal digits. */

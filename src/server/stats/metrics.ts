@@ -12,6 +12,7 @@ import type { NodeCore } from "../../runtime/node-core.ts";
 import type { CertificateExpiry } from "../../transport/certificate-expiry.ts";
 import { Distribution, type Spread } from "../../util/distribution.ts";
 import { ownVersion } from "../../util/own-version.ts";
+import type { CauseAnswer } from "../../view/causes.ts";
 import { diskSizes } from "../../workflow/calls/node-stats.ts";
 import type { RunWatcher } from "../../workflow/calls/run-waits.ts";
 import type { WorkflowGroup } from "../../workflow/group.ts";
@@ -91,8 +92,8 @@ export class Metrics {
   }
 
   #register(registry: MetricsRegistry): void {
-    const byCause = causeMetric(this.#node.local(), this.#causes);
-    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core, [byCause], this)];
+    const byCause = causeMetrics(this.#node.local(), this.#causes);
+    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core, byCause, this)];
     for (const metric of metrics) {
       try {
         registry.registerMetric(registered(metric) as never);
@@ -293,21 +294,36 @@ const CAUSES_MAX = 10;
 const CAUSES_WAIT_MS = 3000;
 
 /** The role `metrics` may not see values, so these causes are formed without error messages. */
-function causeMetric(node: ServedNode, causes: Causes): Metric {
-  let last: Sample[] = [];
-  const update = async (): Promise<void> => {
-    const largest = (await causes.all(node, true)).slice(0, CAUSES_MAX);
-    last = largest.map(({ answer: { id, workflowName, step, reason, count } }) => ({
+function causeMetrics(node: ServedNode, causes: Causes): Metric[] {
+  let last: CauseAnswer[] = [];
+  const ofLeader = (samples: () => Sample[]) => async (): Promise<Sample[]> => {
+    if (!node.core.group.leads) return [];
+    const update = causes.all(node, true).then((all) => (last = all.map(({ answer }) => answer)));
+    await Promise.race([update, delay(CAUSES_WAIT_MS, null, { ref: false })]);
+    return samples();
+  };
+  const largest = (): Sample[] =>
+    last.slice(0, CAUSES_MAX).map(({ id, workflowName, step, reason, count }) => ({
       labels: { cause: id, workflow: workflowName ?? "", step: step ?? "", reason: reason ?? "" },
       value: count,
     }));
-  };
-  const help = "Runs that need attention, for the ten largest causes; only on the leader";
-  return gauge("runs_by_cause", help, async () => {
-    if (!node.core.group.leads) return [];
-    await Promise.race([update(), delay(CAUSES_WAIT_MS, null, { ref: false })]);
-    return last;
-  });
+  const debts = (): Sample[] =>
+    (["compensation", "messages"] as const).map((owes) => ({
+      labels: { owes },
+      value: last.reduce((sum, { owing }) => sum + (owing?.[owes] ?? 0), 0),
+    }));
+  return [
+    gauge(
+      "runs_by_cause",
+      "Runs that need attention, for the ten largest causes; only on the leader",
+      ofLeader(largest),
+    ),
+    gauge(
+      "runs_owing",
+      "Ended runs that owe something, failed ones too; only on the leader",
+      ofLeader(debts),
+    ),
+  ];
 }
 
 const DISK_WAIT_MS = 3000;

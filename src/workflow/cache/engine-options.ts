@@ -42,7 +42,7 @@ export interface EngineListener {
   /** A run has ended before its function here had consumed the other events. */
   endedEarly?(run: ActiveRun, progress: RunProgress): void;
   runBlocked(run: ActiveRun, error: Error): void;
-  /** An ended run was deleted or dismissed. */
+  /** An ended run was deleted or dismissed, or what it owes has changed. */
   endedRunChanged?(run: { readonly workflowId: string }): void;
   /** Ended runs have left work in the outbox that affects other runs. */
   outboxGrew(): void;

@@ -133,7 +133,7 @@ export interface StepsOnNode {
   /** On the leader: keys of the steps that have no attempt in flight. */
   readonly waiting: string[];
   /** On the leader: why the steps that are due have not started. Absent if its version does not report that. */
-  readonly reasons?: [key: string, wait: StepWait][];
+  readonly reasons?: [key: string, wait: StepWait, label?: string | undefined][];
 }
 
 /** Maximum number of running attempts that a node reports for one run. */

@@ -264,8 +264,8 @@ export class GroupCalls implements WorkflowService {
     return (await heldHandlers(this.#options.applyLoop)).map(({ runId: _id, ...due }) => due);
   }
 
-  dismiss(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return dismissRun({ target, reason }, bounds, this.#callOptions(bounds));
+  dismiss(target: RunTarget, reason: string, bounds: CallBounds, keepDebts = false): Promise<void> {
+    return dismissRun({ target, reason, keepDebts }, bounds, this.#callOptions(bounds));
   }
 
   ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {

@@ -8,12 +8,14 @@
  * first: the log then refuses either a mark or a concurrent fork. A call that is refused removes its
  * marks, and one that has all its marks cannot be refused.
  */
+
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DueHandler } from "../../api/cluster.ts";
 import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { RunNotEndedError, WorkflowNotFoundError } from "../../errors/index.ts";
 import { handlerId, isHandlerDue, pairedRunId } from "../../machine/failure-handlers.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { debtOf } from "../../machine/owed.ts";
 import { DELETED_RETENTION_MS } from "../../machine/retention.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
@@ -48,9 +50,13 @@ type Options = Pick<ForkCallOptions, "ids" | "applyLoop" | "reader" | "caughtUp"
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
 
-/** Dismisses a run and its failed children. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
+/** Dismisses a run and its failed children; with `keepDebts`, not those that owe something. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
 export async function dismissRun(
-  { target, reason }: { readonly target: RunTarget; readonly reason: string },
+  {
+    target,
+    reason,
+    keepDebts,
+  }: Readonly<{ target: RunTarget; reason: string; keepDebts: boolean }>,
   bounds: CallBounds,
   options: Options,
 ): Promise<void> {
@@ -64,7 +70,8 @@ export async function dismissRun(
       bounds,
       options,
     );
-  await eachConcurrently((await failedBelow(run, options)).values(), CONCURRENCY, dismiss);
+  const children = (await failedBelow(run, options)).filter((one) => !keepDebts || !debtOf(one));
+  await eachConcurrently(children.values(), CONCURRENCY, dismiss);
   await dismiss(run);
 }
 

@@ -321,10 +321,12 @@ export class QueryCalls {
       { workflowId, runNumber },
       Math.min(bounds.timeoutMs, WAITS_MS),
     );
-    const reasons = new Map(steps?.reasons);
+    const reasons = new Map(steps?.reasons?.map(([key, ...reason]) => [key, reason]));
     return pendingOperations.map((operation) => {
-      const waitingFor = reasons.get(operation.key);
-      return waitingFor === undefined ? operation : { ...operation, waitingFor };
+      const [waitingFor, label] = reasons.get(operation.key) ?? [];
+      return waitingFor === undefined
+        ? operation
+        : { ...operation, waitingFor, ...(label && { label }) };
     });
   }
 

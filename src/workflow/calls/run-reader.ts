@@ -17,6 +17,7 @@ import { ForkMismatchError, WorkflowNotFoundError } from "../../errors/index.ts"
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
+import { debtOf } from "../../machine/owed.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
@@ -478,6 +479,7 @@ export class RunReader {
     const pause = this.#pauseOf(run);
     const dismissal = this.#dismissalOf(run);
     const dead = needsAttention.deadLettersOf(run);
+    const owes = status === "running" ? null : debtOf(run);
     return {
       workflowId,
       runNumber,
@@ -489,6 +491,7 @@ export class RunReader {
       pauseReason: pause?.reason ?? null,
       needsLook,
       rootCause: needsAttention.rootCauseOf(run, dismissal === null ? needsLook : "failed"),
+      ...(owes && { owes }),
       ...(dismissal && { dismissal }),
       ...(dead && { deadLetters: { count: dead.count, nodeName: dead.nodeName } }),
       startedAt,

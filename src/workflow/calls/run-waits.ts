@@ -263,7 +263,7 @@ export interface RunWatcher {
   /** An event was appended to the history of a run that continues. */
   eventAppended?(run: ActiveRun, event: RunEvent): void;
   runEnded?(ended: RunEndedEffect): void;
-  /** An ended run was deleted or dismissed. */
+  /** An ended run was deleted or dismissed, or what it owes has changed. */
   endedRunChanged?(run: { readonly workflowId: string }): void;
   /** A run is blocked on this node. */
   runBlocked?(run: ActiveRun): void;

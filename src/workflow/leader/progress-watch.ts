@@ -41,6 +41,7 @@ interface Due {
   readonly reason: Reason;
   readonly run?: ActiveRun;
   readonly key?: string;
+  readonly label?: string | undefined;
 }
 
 interface Watched extends Due {
@@ -91,9 +92,10 @@ export class ProgressWatch {
   /** All reasons, causes first. `forMs` is 0 for those without a stall. */
   get reasons(): Stall[] {
     return REASONS.map((reason) => {
-      const checks = this.#watched.get(reason)?.checks ?? 0;
+      const { checks = 0, run, label } = this.#watched.get(reason) ?? {};
       const forMs = checks < this.#checksMax(reason) ? 0 : checks * this.everyMs;
-      return { reason, description: DESCRIPTIONS[reason], forMs };
+      const waiting = { ...(run && { workflowId: run.workflowId }), ...(label && { label }) };
+      return { reason, description: DESCRIPTIONS[reason], forMs, ...waiting };
     });
   }
 
@@ -124,7 +126,7 @@ export class ProgressWatch {
   }
 
   #checkOne(watched: Watched): void {
-    const { reason, run, key } = watched;
+    const { reason, run, key, label } = watched;
     const slot = run && this.#slots.get(run);
     const isActive = run !== undefined && this.#options.runs.activeRun(run.workflowId) === run;
     const due = [...this.#due(slot ? [slot] : [], isActive ? [run] : [])];
@@ -141,7 +143,7 @@ export class ProgressWatch {
       const forMs = watched.checks * this.everyMs;
       const fields = { reason, description: DESCRIPTIONS[reason], forMs };
       this.#options.logger.error(
-        { ...fields, workflowId: run?.workflowId, key },
+        { ...fields, workflowId: run?.workflowId, key, label },
         "work is stalled",
       );
     }
@@ -178,10 +180,10 @@ export class ProgressWatch {
       const isBacklog = progress.state === "backlog" && slot.evictedSteps === null;
       const isBehind = progress.state === "hydrating" || executor?.state === "ready";
       if (isBehind || (isBacklog && !hasRunningSteps)) yield { reason: "replay", run };
-      for (const [key, wait] of gate.waitsOf(slot)) {
+      for (const [key, wait, label] of gate.waitsOf(slot)) {
         const isOwn = wait === "lease" || wait === "dispatch" || wait === "label";
         if (isOwn || (!hasRunningSteps && (wait === "draining" || wait === "replay")))
-          yield { reason: wait, run, key };
+          yield { reason: wait, run, key, label };
       }
       for (const [key, { currentAttempt: attempt }] of slot.tasks)
         if (attempt && "isDelivered" in attempt && !attempt.isDelivered)

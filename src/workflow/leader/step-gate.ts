@@ -11,7 +11,7 @@ import type { StepWait } from "../../api/description.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { NotStartedReason } from "../../model/commands/step-messages.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import type { Operation } from "../execution/operation.ts";
+import type { Operation, StepSettings } from "../execution/operation.ts";
 import { WORK_KINDS } from "../execution/work-kinds.ts";
 import { evictedStepsOf } from "./backlog.ts";
 import { DeferredTasks } from "./deferred-tasks.ts";
@@ -98,23 +98,25 @@ export class StepGate {
   }
 
   /** Yields the steps of a run that have no attempt in flight, each with what it waits for. */
-  *waitsOf(slot: RunSlot): Iterable<[key: string, wait: GateWait]> {
+  *waitsOf(slot: RunSlot): Iterable<[key: string, wait: GateWait, label?: string]> {
     const { executor, run, tasks, progress } = slot;
     if (executor === null) {
       for (const { key, placement } of evictedStepsOf(slot))
-        yield [key, placement.isWaiting ? this.#workers.waitOf(placement) : "replay"];
+        yield waiting(
+          key,
+          placement.isWaiting ? this.#workers.waitOf(placement) : "replay",
+          placement,
+        );
       return;
     }
     for (const operation of executor.pending()) {
       const { key, work, isCommitted } = operation;
       const task = tasks.get(key);
       if (work.type !== "step" || isCommitted || task?.hasEnded || task?.currentAttempt) continue;
-      if (task !== undefined)
-        yield [
-          key,
-          this.stepWait(slot, task.isStartRecorded, run.pending(key)) ?? this.#queueWait(task),
-        ];
-      else if (slot.isPaused || executor.defersEvents) yield [key, "paused"];
+      if (task !== undefined) {
+        const wait = this.stepWait(slot, task.isStartRecorded, run.pending(key));
+        yield waiting(key, wait ?? this.#queueWait(task), work.settings);
+      } else if (slot.isPaused || executor.defersEvents) yield [key, "paused"];
       else if (progress.state !== "live") yield [key, "replay"];
       else yield [key, this.runWait(executor, operation) ?? "dispatch"];
     }
@@ -148,6 +150,14 @@ export class StepGate {
     if (task.placement?.isWaiting === true) return this.#workers.waitOf(task.placement);
     return this.#suspects.isWaiting(task) ? "isolation" : "dispatch";
   }
+}
+
+function waiting(
+  key: string,
+  wait: GateWait,
+  { runOn }: Pick<StepSettings, "runOn">,
+): [string, GateWait, string?] {
+  return wait === "label" && typeof runOn !== "string" ? [key, wait, runOn.label] : [key, wait];
 }
 
 /** Returns why a worker must not start this attempt of a step, or null. The run's function has consumed all its events. */
