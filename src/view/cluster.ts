@@ -1,6 +1,4 @@
 /** The state of a cluster in sentences, for the health probe, the command line and the page. */
-import type { ClusterAnswer } from "../http/answers.ts";
-
 interface Member {
   readonly nodeId: string;
   readonly address: string;
@@ -11,6 +9,12 @@ interface Member {
 interface Link {
   readonly from: string;
   readonly to: string;
+}
+
+interface Stall {
+  readonly description: string;
+  readonly workflowId?: string | undefined;
+  readonly label?: string | undefined;
 }
 
 /** What `ClusterInfo` and `ClusterAnswer` have in common. The page cannot import the former. */
@@ -35,11 +39,7 @@ export function releaseWarning(backupTime: string, dueHandlers = 0): string {
 }
 
 /** Describes a stall: `Stalled: no node with the label "gpu" can run a step; video-7 is waiting`. */
-export function stallText({
-  description,
-  workflowId,
-  label,
-}: NonNullable<ClusterAnswer["stalled"]>): string {
+export function stallText({ description, workflowId, label }: Stall): string {
   const why =
     label === undefined
       ? description
