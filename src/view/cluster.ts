@@ -1,4 +1,5 @@
 /** The state of a cluster in sentences, for the health probe, the command line and the page. */
+
 interface Member {
   readonly nodeId: string;
   readonly address: string;
