@@ -71,6 +71,7 @@ export type {
   OriginOfFork,
   OverlapPolicy,
   PageOptions,
+  ParkedStep,
   PendingOperation,
   ReadOptions,
   RunDescription,
@@ -83,6 +84,7 @@ export type {
   StepWait,
   UnconsumedSignal,
   UnhandledMessage,
+  WaitingBehind,
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type {

@@ -1,10 +1,12 @@
 /** Makes each call of a model a step. The SDK gets a proxy, which calls the user's model within the step. */
+
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/retry-policy.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
+import { withoutValue } from "../workflow/execution/step-options.ts";
 import {
   type Download,
   EVERY_URL,
@@ -150,7 +152,11 @@ class ModelCalls {
     };
     // No further `await` on this path: it would change the order in which concurrent agents create their steps, and break their replay.
     try {
-      const response = await context.step(this.#name, attempt, providerStep(this.#options));
+      const response = await context.step(
+        this.#name,
+        attempt,
+        withoutValue({ ...providerStep(this.#options) }),
+      );
       usage.add(response.usage);
       uiTools.expectCalls(response, this.#stream);
       return response;

@@ -86,7 +86,7 @@ export function durableTools<T extends ToolSet>(
     deps.uiTools.define(name, tool);
     if (tool.execute === undefined) return [name, tool];
     const own = (steps as Readonly<Record<string, StepOptions | false | undefined>>)[name] ?? {};
-    const stepOptions = own === false ? null : toolStep(deps.support.withDefaults(own));
+    const stepOptions = own === false ? null : toolStep(deps.support.withDefaults(own, "fail"));
     return [name, durableTool(tool, { ...deps, name, gate: gates[name], stepOptions })];
   });
   return Object.fromEntries(wrapped) as T;
@@ -119,7 +119,8 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       } catch (error) {
         const isLast =
           stepOptions?.semantics === "atMostOnce" ||
-          step.attempt === stepOptions?.retry?.maximumAttempts;
+          (step.attempt === stepOptions?.retry?.maximumAttempts &&
+            stepOptions.retry.whenExhausted !== "park");
         if (isLast) await writer?.error(step, errorText(error, options));
         throw error;
       } finally {

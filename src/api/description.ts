@@ -26,6 +26,8 @@ export type RunStatus =
  * - `definition`: no node has its workflow registered.
  * - `blocked`: its function cannot continue on the node that answers.
  * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
+ * - `parked`: a step with `whenExhausted: "park"` has exhausted its attempts; or it has ended with `leftParked`, and neither `failed` nor
+ *   `compensation` applies.
  * - `retrying`: a step has failed three or more times and is being retried.
  * - `deadLetter`: it is a graph with a dead letter.
  * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended; or it is the run of a schedule that
@@ -40,6 +42,7 @@ export type LookReason =
   | "definition"
   | "blocked"
   | "paused"
+  | "parked"
   | "retrying"
   | "deadLetter"
   | "schedule";
@@ -69,8 +72,8 @@ export interface RunSummary {
   readonly needsLook: LookReason | null;
   /** Name and message of the original error behind `needsLook` or `dismissal`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
-  /** What an ended run owes: a compensation, or otherwise messages that it has not handled. Absent if it owes nothing. */
-  readonly owes?: "compensation" | "messages" | undefined;
+  /** What an ended run owes: the first of a compensation, a look at a parked step that it has given up, and unhandled messages. Absent if none. */
+  readonly owes?: "compensation" | "parked" | "messages" | undefined;
   /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
   /** Number of a graph's dead letters, and the node of the first. Absent if there are none. */
@@ -139,6 +142,28 @@ export interface PendingOperation {
   readonly waitingFor?: StepWait | undefined;
   /** The label that no node has, if `waitingFor` is `label`. */
   readonly label?: string | undefined;
+  /** Present while the step is parked. */
+  readonly parked?: ParkedStep | undefined;
+}
+
+/** A step that has run out of attempts and waits for an operator. */
+export interface ParkedStep {
+  /** The key that all its attempts have had, by which you can look for its effect. */
+  readonly idempotencyKey: string;
+  /** True if an attempt ended without the service's answer, so the effect may have happened. */
+  readonly isOutcomeUnknown: boolean;
+  /** False for a model call and a computed variable. */
+  readonly canComplete: boolean;
+}
+
+/** The work that a run with a parked step holds up. */
+export interface WaitingBehind {
+  /** Number of runs that wait in the queue in which it holds a slot. */
+  readonly queuedRuns: number;
+  /** Number of items that have not started, in the maps around its parked steps. */
+  readonly mapItems: number;
+  /** The schedule that has started it, and counts it for `overlap`; null if there is none. */
+  readonly scheduleId: string | null;
 }
 
 /** The executions of a graph node that wait for the same reason. */
@@ -200,6 +225,10 @@ export interface RunDescription extends RunSummary {
   readonly forkedTo: ForkedRun | null;
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
+  /** Keys of the parked steps that it has ended with, or has cancelled although they may have taken effect. Absent once it is dismissed or forked. */
+  readonly leftParked?: readonly string[] | undefined;
+  /** Present while it has a parked step. */
+  readonly waitingBehind?: WaitingBehind | undefined;
   /** Present while the run is open in a held cluster, where it starts no step. */
   readonly isHeld?: true | undefined;
   /** In a fork: keys of the steps from after the failure whose results it keeps, although neither they nor the fork had an `afterFailure`. */
@@ -247,6 +276,8 @@ export interface HistoryEvent {
   readonly startedAt?: number | undefined;
   /** True if `value` describes a thrown error, rather than a value that looks like one. */
   readonly hasFailed?: true | undefined;
+  /** Set for the attempt after which a step was parked, and for the outcome that an operator then gave it. */
+  readonly parking?: "parked" | "byOperator" | undefined;
   /** On the first event of a forked run: the run from which the following events were copied. */
   readonly forkedFrom?: OriginOfFork | undefined;
 }

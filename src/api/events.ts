@@ -98,8 +98,10 @@ export interface RuntimeEvents extends GraphNodeEvents {
     /** Operation key, such as `step:charge#0`. */
     readonly key: string;
     readonly error: Error;
-    /** Delay before the next attempt, in ms; null if the step is not retried and the workflow gets the error. */
+    /** Delay before the next attempt, in ms; null if the step is parked, or is not retried and the workflow gets the error. */
     readonly retryDelayMs: number | null;
+    /** Present if the step has run out of attempts and waits for an operator. */
+    readonly isParked?: true;
   };
   /** The run is blocked on this node. It has not failed. */
   runBlocked: {

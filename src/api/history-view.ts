@@ -45,6 +45,8 @@ export function encodedEvent({ seq, machineTime, command }: RunEvent): EncodedEv
     value,
     payload,
     ...(tookMs === undefined ? {} : { startedAt: machineTime - tookMs }),
+    ...("parking" in command && { parking: "parked" }),
+    ...("unparkedBy" in command && command.unparkedBy === "operator" && { parking: "byOperator" }),
     ...(isFailure(command) ? { hasFailed: true } : {}),
     ...(command.type === "RunStart" && command.forkedFrom
       ? { forkedFrom: originOfFork(command.forkedFrom) }
@@ -99,8 +101,9 @@ function contentOf(command: Command): {
     case "Cancel":
     case "Terminate":
     case "Pause":
-    case "Resume":
       return { key: null, value: command.reason === "" ? undefined : command.reason };
+    case "Resume":
+      return { key: command.stepKey ?? null, value: command.reason || undefined };
     default:
       // A timer has a key and no value.
       return { key: "key" in command ? command.key : null, value: undefined };

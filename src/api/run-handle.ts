@@ -18,6 +18,7 @@ import {
   decodeForDisplay,
   decodeLeniently,
   decodePayload,
+  encodeChecked,
 } from "../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
@@ -42,10 +43,13 @@ import type {
   RunEnding,
   RunTarget,
   StartedUpdate,
+  StepRequest,
   WorkflowService,
 } from "./service.ts";
 import { callBounds, checkedSignal, readBounds } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
+
+const CALL_KEYS = ["callTimeout", "abortSignal"];
 
 type Decode = (payload: Uint8Array, field: string) => unknown;
 
@@ -207,9 +211,33 @@ export class RunHandle {
     await this.#dependencies.service.resume(this.#target, this.#bounds("resume", checked));
   }
 
-  async retry(options?: CallOptions): Promise<void> {
-    const checked = optionsObject("retry", options, { known: ["callTimeout", "abortSignal"] });
+  async retry(options?: { step?: string | undefined } & CallOptions): Promise<void> {
+    const { step, ...checked } = optionsObject("retry", options, { known: ["step", ...CALL_KEYS] });
+    if (step !== undefined) return this.#settleStep("retry", { step, action: "retry" }, checked);
     await this.#dependencies.service.retry(this.#target, this.#bounds("retry", checked));
+  }
+
+  async completeStep(step: string, value?: unknown, options?: CallOptions): Promise<void> {
+    const { payloadBytesMax: limitBytes } = this.#dependencies;
+    const { payload } = encodeChecked(value, { field: "completeStep: value", limitBytes });
+    await this.#settleStep("completeStep", { step, action: "complete", payload }, options);
+  }
+
+  failStep(step: string, options?: CallOptions): Promise<void> {
+    return this.#settleStep("failStep", { step, action: "fail" }, options);
+  }
+
+  async #settleStep(call: string, request: StepRequest, options?: CallOptions): Promise<void> {
+    const bounds = this.#bounds(call, optionsObject(call, options, { known: CALL_KEYS }));
+    if (typeof request.step !== "string" || request.step === "") {
+      const expected = "the name or key of a step";
+      throw new InvalidArgumentError({
+        field: `${call}: step`,
+        expected,
+        found: describeValue(request.step),
+      });
+    }
+    await this.#dependencies.service.settleStep(this.#target, request, bounds);
   }
 
   async delete(options?: { children?: boolean | undefined } & CallOptions): Promise<void> {

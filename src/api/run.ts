@@ -325,9 +325,11 @@ export interface WorkflowRun<
    */
   resume(options?: CallOptions): Promise<void>;
   /**
-   * Immediately retries steps that are waiting for a retry, including those that paused the run (`whenExhausted`), and a graph's dead letters. If the run is blocked
+   * Immediately retries steps that are parked or waiting for a retry, including those that paused the run (`whenExhausted`), and a graph's dead letters.
+   * They get fresh attempts, with the same idempotency keys. With `step`, a name or a key, it retries only that step. If the run is blocked
    * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
    * other runs, or for a run paused with `pause`.
+   * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry.
    * @throws {ForkMismatchError} if the run is a blocked fork, and the replay blocks it again.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *
@@ -337,7 +339,32 @@ export interface WorkflowRun<
    * if (waitingFor === "blocked") await run.retry();
    * ```
    */
-  retry(options?: CallOptions): Promise<void>;
+  retry(options?: { step?: string | undefined } & CallOptions): Promise<void>;
+  /**
+   * Says that the effect of a parked step has happened. The step returns `value`, and in a saga its compensation gets it. `step` is its name,
+   * or its key if several have that name.
+   * @throws {StepNotParkedError} if the step is not parked, is a model call or a computed variable, or if its run is blocked.
+   * @throws {RunEndedError} if the run has ended.
+   *
+   * @example
+   * ```ts
+   * const { pendingOperations } = await run.describe();
+   * for (const { key, parked } of pendingOperations) if (parked) await run.completeStep(key, { chargeId: "ch_1" });
+   * ```
+   */
+  completeStep(step: string, value?: unknown, options?: CallOptions): Promise<void>;
+  /**
+   * Lets a parked step fail: the workflow function gets a StepFailedError with the step's last error.
+   * @throws {StepNotParkedError} if the step is not parked, or its run is blocked.
+   * @throws {RunEndedError} if the run has ended.
+   *
+   * @example
+   * ```ts
+   * const { pendingOperations } = await run.describe();
+   * for (const { key, parked } of pendingOperations) if (parked) await run.failStep(key);
+   * ```
+   */
+  failStep(step: string, options?: CallOptions): Promise<void>;
   /**
    * Starts a new run that resumes from a point in this run's history, by default where it failed. Operations that finished before that
    * point are copied and do not run again. Without `from`, neither does a later one that succeeded, and steps that a saga undid run again.

@@ -170,6 +170,12 @@ export interface DescribedRun
   readonly memo: Uint8Array | null;
 }
 
+/** An operator's decision on the step with this key or name. */
+export type StepRequest = { readonly step: string } & (
+  | { readonly action: "retry" | "fail" }
+  | { readonly action: "complete"; readonly payload: Uint8Array }
+);
+
 /** Selects events of a run. */
 export interface EventsRequest {
   /** Seq of the first event. */
@@ -297,6 +303,7 @@ export interface WorkflowService {
   describe(target: RunTarget, bounds: ReadBounds): Promise<DescribedRun>;
   /** Retries steps that wait for a retry, and the run if it is blocked on the node that gets the call. @throws {WorkflowNotFoundError} */
   retry(target: RunTarget, bounds: CallBounds): Promise<void>;
+  settleStep(target: RunTarget, request: StepRequest, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer>;
   /** @throws {WorkflowNotFoundError} */

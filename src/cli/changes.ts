@@ -20,6 +20,8 @@ import { oneLine } from "./table.ts";
 export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly reason?: string | undefined;
+  /** Only for `retry`. */
+  readonly step?: string | undefined;
   /** Only for `retry` and `discard`. */
   readonly node?: string | undefined;
   /** Only for `fork`, `retry`, `discard`, `dismiss` and `delete`, instead of workflow ids. */
@@ -67,20 +69,40 @@ export async function change(
     const cause = causeOf(workflowIds, flags);
     if (cause !== undefined) return repairCause(what, { ...flags, cause, children: undefined });
   }
-  const { run, reason, children, node, json, quiet } = flags;
+  const { run, reason, children, node, step, json, quiet } = flags;
   const body = { reason, children, node };
   await forEach(workflowIds, flags, async (client, workflowId) => {
     if (what === "dismiss") await checkFailed(client, workflowId, run);
-    const isOfRun = what === "retry" && node === undefined && !json && !quiet;
+    const isOfRun = what === "retry" && (node ?? step) === undefined && !json && !quiet;
     const before = isOfRun
       ? await client.request<RunAnswer>(runPath(workflowId), { query: { run } })
       : null;
-    await client.request(runPath(workflowId, what), { query: { run }, body });
+    const path = runPath(workflowId, ...(step === undefined ? [] : ["steps", step]), what);
+    await client.request(path, { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (quiet) writeIds([workflowId], false);
     else
       writeLines([`${oneLine(workflowId)}  ${before === null ? DONE[what] : retryText(before)}`]);
   });
+}
+
+/** Lets a parked step fail, or those of a cause. @throws {CommandError} */
+export async function failStep(
+  id: string | undefined,
+  step: string | undefined,
+  flags: ChangeFlags,
+): Promise<void> {
+  const cause = causeOf(id === undefined ? [] : [id], flags);
+  if (cause !== undefined) return repairCause("fail", { ...flags, cause, children: undefined });
+  if (id === undefined || step === undefined)
+    throw new CommandError("Expected the name or key of a step after the workflow id", EXIT.usage);
+  const client = await ApiClient.open(flags);
+  await client.request(runPath(id, "steps", step, "fail"), { query: { run: flags.run }, body: {} });
+  writeLines(
+    flags.json
+      ? jsonLines([{ workflowId: id, done: true }])
+      : [oneLine(`${id}  failed step ${step}`)],
+  );
 }
 
 /** Says what a retry does to a run. */

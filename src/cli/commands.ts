@@ -23,6 +23,7 @@ export function addRunCommands(raftwork: Command): void {
   addRun(raftwork);
   addMessages(raftwork);
   addChanges(raftwork);
+  addStepChanges(raftwork);
   addForks(raftwork);
   addQueues(raftwork);
   addReplay(raftwork);
@@ -294,7 +295,10 @@ const CHANGES: ReadonlyArray<readonly [Change, string]> = [
   ["terminate", "terminate runs immediately, without cleanup"],
   ["pause", "pause runs"],
   ["resume", "resume paused runs"],
-  ["retry", "immediately retry blocked runs, dead letters, and steps between two attempts"],
+  [
+    "retry",
+    "immediately retry parked steps, steps between two attempts, dead letters and blocked runs",
+  ],
   ["discard", "discard the dead letters of graphs"],
   ["dismiss", "mark failed runs as needing no attention, and keep them"],
   ["delete", "delete ended runs; without --run, all runs of each id"],
@@ -312,6 +316,10 @@ function addChanges(raftwork: Command): void {
     const ids = takesCause ? "[id...]" : "<id...>";
     const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
     if (takesCause) command.addOption(causeOption(`${what} all runs of a cause`));
+    if (what === "retry")
+      command.addOption(
+        new Option("--step <step>", "only this step, by name or key").conflicts(["cause", "node"]),
+      );
     if (what === "dismiss" || what === "delete")
       command.option("--include-owing", "with --cause, also the failed runs that owe something");
     if (what === "delete") {
@@ -330,6 +338,27 @@ function addChanges(raftwork: Command): void {
         await change(what, ids, flags);
       });
   }
+}
+
+function addStepChanges(raftwork: Command): void {
+  withRunFlags(
+    raftwork
+      .command("complete <id> <step> [value]")
+      .description("complete a parked step, by name or key, with a JSON value"),
+  ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
+    const { completeStep } = await import("./messages.ts");
+    await completeStep({ workflowId, name, value }, flags);
+  });
+  withRunFlags(
+    raftwork.command("fail [id] [step]").description("let a parked step fail with its last error"),
+  )
+    .addOption(causeOption("fail all parked steps of a cause"))
+    .action(
+      async (workflowId: string | undefined, step: string | undefined, flags: ChangeFlags) => {
+        const { failStep } = await import("./changes.ts");
+        await failStep(workflowId, step, flags);
+      },
+    );
 }
 
 function addForks(raftwork: Command): void {

@@ -6,7 +6,14 @@ import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
 import { valueText } from "../view/format.ts";
 import { runningSteps } from "../view/running-steps.ts";
-import { briefOf, forkTexts, graphWaitText, owedTexts, summarizeStatus } from "../view/status.ts";
+import {
+  behindText,
+  briefOf,
+  forkTexts,
+  graphWaitText,
+  owedTexts,
+  summarizeStatus,
+} from "../view/status.ts";
 import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -108,6 +115,13 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
     ({ id, toolName, input }) =>
       `  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`,
   );
+  const parked = run.pendingOperations.flatMap(({ key, parked: one }) =>
+    one === undefined
+      ? []
+      : `  ${key} is parked${one.isOutcomeUnknown ? ", and may have taken effect" : ""}; idempotency key ${one.idempotencyKey}`,
+  );
+  const advice = ["Decide with: raftwork retry, complete or fail", behindText(run)].filter(Boolean);
+  if (parked.length > 0) lines.push(...firstLines(parked), ...advice.map((text) => `  ${text}`));
   lines.push(
     ...firstLines(letters, run.deadLetters?.count),
     ...firstLines(waits),

@@ -50,6 +50,21 @@ export async function settle(
   );
 }
 
+/** Completes a parked step. @throws {CommandError} */
+export async function completeStep(
+  { workflowId, name, value }: MessageInput,
+  flags: MessageFlags,
+): Promise<void> {
+  const body = { value: await jsonArgument(value, "value") };
+  const client = await ApiClient.open(flags);
+  await client.request(runPath(workflowId, "steps", name, "complete"), {
+    query: { run: flags.run },
+    body,
+  });
+  const done = oneLine(`${workflowId}  completed step ${name}`);
+  writeLines(flags.json ? jsonLines([{ workflowId, done: true }]) : [done]);
+}
+
 /** Sends an update and prints its result. @throws {CommandError} with exit code 1 if the handler fails. */
 export async function update(message: MessageInput, flags: MessageFlags): Promise<void> {
   await callHandler(message, flags, "updates");

@@ -190,6 +190,18 @@ export class RemoteService implements api.WorkflowService {
     return this.#change({ ...runCall(target, "retry"), body: {} }, bounds);
   }
 
+  settleStep(
+    target: api.RunTarget,
+    request: api.StepRequest,
+    bounds: api.CallBounds,
+  ): Promise<void> {
+    const body = request.action === "complete" ? { value: exactOf(request.payload) } : {};
+    return this.#change(
+      { ...runCall(target, "steps", request.step, request.action), body },
+      bounds,
+    );
+  }
+
   delete(target: api.RunTarget, children: boolean, bounds: api.CallBounds): Promise<void> {
     return this.#change({ ...runCall(target, "delete"), body: { children } }, bounds);
   }
@@ -255,7 +267,17 @@ export class RemoteService implements api.WorkflowService {
     const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
     this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
     const pendingOperations = run.pendingOperations.map(
-      ({ key, kind, attempt, uncountedAttempts, nextAttemptAt, lastError, waitingFor, label }) => ({
+      ({
+        key,
+        kind,
+        attempt,
+        uncountedAttempts,
+        nextAttemptAt,
+        lastError,
+        waitingFor,
+        label,
+        parked,
+      }) => ({
         key,
         kind,
         attempt,
@@ -264,6 +286,7 @@ export class RemoteService implements api.WorkflowService {
         lastError,
         ...(waitingFor && { waitingFor }),
         ...(label && { label }),
+        ...(parked && { parked }),
       }),
     );
     const { blockedBy, queue, forkedFrom, forkedTo } = run;
@@ -290,6 +313,8 @@ export class RemoteService implements api.WorkflowService {
       // An older node sends none.
       metadata: run.metadata ?? {},
       owedCompensations: run.owedCompensations ?? [],
+      ...(run.leftParked && { leftParked: run.leftParked }),
+      ...(run.waitingBehind && { waitingBehind: run.waitingBehind }),
       unhandledMessages: run.unhandledMessages ?? [],
       unconsumedSignals: run.unconsumedSignals ?? [],
       keptAfterFailure: run.keptAfterFailure ?? [],
@@ -356,7 +381,7 @@ export class RemoteService implements api.WorkflowService {
   async countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
     const counts: LookCounts = await this.#read({ parts: ["needs-look"] }, bounds);
     // An older node does not send these reasons.
-    return Object.assign({ compensation: 0, messages: 0, deadLetter: 0 }, counts);
+    return Object.assign({ compensation: 0, messages: 0, deadLetter: 0, parked: 0 }, counts);
   }
 
   setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {

@@ -482,6 +482,23 @@ export class ForkMismatchError extends RaftworkError {
   }
 }
 
+/** The step is not parked, or cannot take this outcome. The call changed nothing. */
+export class StepNotParkedError extends RaftworkError {
+  readonly code = "ERR_STEP_NOT_PARKED";
+  readonly retryable = false;
+  readonly workflowId: string;
+  /** The name or key that the caller passed. */
+  readonly step: string;
+
+  constructor({ workflowId, step, found }: { workflowId: string; step: string; found: string }) {
+    super(
+      `Expected step ${JSON.stringify(step)} of workflow ${JSON.stringify(workflowId)} to be parked, found ${found}`,
+    );
+    this.workflowId = workflowId;
+    this.step = step;
+  }
+}
+
 /** The promise is already settled or has timed out. The call changed nothing. */
 export class PromiseSettledError extends RaftworkError {
   readonly code = "ERR_PROMISE_SETTLED";

@@ -7,6 +7,7 @@ import { assertWellFormed } from "../model/base/names.ts";
 import {
   checkStepOptions,
   constantOptions,
+  refusePark,
   STEP_OPTIONS,
 } from "../workflow/execution/step-options.ts";
 import { checkIn, type NextRules } from "./outcome.ts";
@@ -160,6 +161,7 @@ export function checkGraphNode(input: unknown, field: string): AnyGraphNode {
   });
   const stepOptions = Object.fromEntries(options) as StepOptions;
   checkStepOptions(stepOptions, field);
+  refusePark(stepOptions, field, 'for a graph node; use onNodeFailure: "deadLetter"');
   if (flow !== undefined && (options.length > 0 || compensate !== undefined)) {
     const name = options[0]?.[0] ?? "compensate";
     refuse(

@@ -54,6 +54,8 @@ export type NewRun = Omit<
   readonly forkedTo?: RunName | undefined;
   /** Keys of the compensations that it owes. @defaultValue none */
   readonly owed?: readonly string[] | undefined;
+  /** Keys of the parked steps that it has given up. @defaultValue none */
+  readonly leftParked?: readonly string[] | undefined;
 };
 
 /** A definition that active runs were started with. */
@@ -82,6 +84,8 @@ const pauseSeqs = new WeakMap<MachineRun, number>();
 const forks = new WeakMap<MachineRun, RunName>();
 /** The compensations that active runs owe. */
 const owedKeys = new WeakMap<MachineRun, readonly string[]>();
+/** The parked steps that active runs have given up. */
+const leftKeys = new WeakMap<MachineRun, readonly string[]>();
 /** When runs that had to wait started executing. */
 const executionStarts = new WeakMap<MachineRun, number>();
 
@@ -119,6 +123,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.pauseSeq = run.pauseSeq ?? null;
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
     if (run.owed !== undefined) this.owed = run.owed;
+    if (run.leftParked !== undefined) this.leftParked = run.leftParked;
     // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
     // pieces.
     const { buffer, byteOffset, length } = run.runId;
@@ -183,6 +188,15 @@ export class MachineRun implements ActiveRun, TailOwner {
   set owed(keys: readonly string[]) {
     if (keys.length > 0) owedKeys.set(this, keys);
     else owedKeys.delete(this);
+  }
+
+  /** Keys of the parked steps that it has given up; never empty. */
+  get leftParked(): readonly string[] | undefined {
+    return leftKeys.get(this);
+  }
+
+  set leftParked(keys: readonly string[]) {
+    leftKeys.set(this, keys);
   }
 
   get executingSince(): number | undefined {
@@ -409,7 +423,7 @@ function nameOf(workflowName: string, debounceKey: string): string {
 const TROUBLED_ATTEMPTS = 3;
 
 /** What an ended run can owe. */
-export type Debt = "compensation" | "messages";
+export type Debt = "compensation" | "parked" | "messages";
 
 /** The troubled runs of one group. */
 export class TroubledRuns {
@@ -423,6 +437,8 @@ export class TroubledRuns {
   readonly failingSchedules: Map<ActiveRun, string> = new Map();
   /** Active graphs that have dead letters. */
   readonly dead: Set<ActiveRun> = new Set();
+  /** Active runs with parked steps, each with their number. */
+  readonly parked: Map<ActiveRun, number> = new Map();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
@@ -450,6 +466,11 @@ export class TroubledRuns {
   ): void {
     if (now?.key === DEAD_LETTERS_KEY) this.dead.add(run);
     else if (before?.key === DEAD_LETTERS_KEY) this.dead.delete(run);
+    if (now?.progress?.isParked !== before?.progress?.isParked) {
+      const count = (this.parked.get(run) ?? 0) + (now?.progress?.isParked ? 1 : -1);
+      if (count === 0) this.parked.delete(run);
+      else this.parked.set(run, count);
+    }
     if (isTroubled(now) && !run.is("exhausted")) this.#retrying.add(run);
     else if (isTroubled(before)) this.classify(run);
   }
@@ -478,6 +499,7 @@ export class TroubledRuns {
   ended(run: ActiveRun): void {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
+    if (this.parked.size > 0) this.parked.delete(run);
     if (this.full.size > 0) this.full.delete(run);
     if (this.dead.size > 0) this.dead.delete(run);
     if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
@@ -536,6 +558,7 @@ export function loadedRun(
     pauseSeq: record.pauseSeq,
     forkedTo: record.forkedTo,
     owed: record.owed,
+    leftParked: record.leftParked,
     suspendedThrough: record.suspendedThrough,
     retentionMs: record.retentionMs,
   };
@@ -558,9 +581,12 @@ export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperati
   const hasHeartbeat = lastHeartbeat !== null;
   const hasProgress =
     startedAttempt > 0 || interruptions > 0 || hasHeartbeat || uncounted !== undefined;
-  const progress = hasProgress
-    ? { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted }
-    : null;
+  const known = { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted };
+  const progress = rest.parking
+    ? { ...known, isParked: true as const }
+    : hasProgress
+      ? known
+      : null;
   const { key, ...run } = parseOperationStateKey(rowKey);
   return { run, operation: { key, deadline, attempt, progress, child, place, debounceKey } };
 }

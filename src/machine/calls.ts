@@ -1,5 +1,5 @@
 /**
- * Applies external calls to a run: Signal, PromiseSettled, Update, Cancel, Terminate, Pause and Resume. A repeated request id gets the
+ * Applies external calls to a run: Signal, PromiseSettled, Update, Cancel, Terminate, Pause, Resume and StepSettled. A repeated request id gets the
  * first outcome. A rejected call changes nothing except that its outcome is recorded.
  */
 
@@ -10,13 +10,15 @@ import type {
   MessageCall,
   PromiseSettled,
   RunStart,
+  StepSettled,
   TerminateCall,
 } from "../model/commands/command.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
-import { isSettledPromise, keepSettled } from "./operations.ts";
+import { isSettledPromise, keepSettled, removePending } from "./operations.ts";
+import { settlingEvent } from "./parked.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
 import { admitForCancel } from "./queues.ts";
 import {
@@ -29,6 +31,7 @@ import {
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 import { findRun, targetRunNumber } from "./run-view.ts";
+import { endWriter } from "./streams.ts";
 import { refusesMessage } from "./unhandled.ts";
 
 /** Applies a call, or returns the first outcome of a repeated request. */
@@ -95,9 +98,21 @@ function callRun(run: MachineRun, entry: Entry<CallCommand>, changes: BatchChang
       return pause(run, { ...entry, command }, changes);
     case "Resume":
       return resume(run, { ...entry, command }, changes);
+    case "StepSettled":
+      return settleStep(run, command, changes);
     default:
       return unreachable(command);
   }
+}
+
+/** The first outcome wins. */
+function settleStep(run: MachineRun, command: StepSettled, changes: BatchChanges): CallOutcome {
+  const checkpoint = settlingEvent(run, command, changes);
+  if (checkpoint === null) return "repeated";
+  appendEvent(run, entryOf(checkpoint, changes.machineTime), changes);
+  removePending(run, command.key, changes);
+  if (run.is("hasStreams")) endWriter(run, command.key, changes);
+  return "done";
 }
 
 function message(

@@ -10,6 +10,7 @@ import type { RunStatusName } from "../model/base/names.ts";
 import type { Failure, QueueEntry } from "../model/commands/command.ts";
 import type { CallOutcome, RequestKind, StartOutcome } from "../model/commands/command-choices.ts";
 import type { Members } from "../model/commands/members.ts";
+import type { Parking } from "../model/commands/run-commands.ts";
 import type { ChildRecord } from "../model/commands/run-links.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import type { RunFlag } from "../model/run-record.ts";
@@ -29,6 +30,8 @@ export interface StepProgress {
   readonly replicaId: number;
   /** Number of the failed attempts that do not count; absent if there is none. */
   readonly uncounted?: number | undefined;
+  /** True while the step is parked; absent otherwise. */
+  readonly isParked?: true | undefined;
 }
 
 /** In-memory form of a timer, or of a step during or between attempts. Immutable: a change replaces the object. */
@@ -309,6 +312,8 @@ export interface OperationState {
   readonly attempt: number;
   /** Number of those that do not count. @defaultValue 0 */
   readonly uncounted?: number | undefined;
+  /** Set while the step is parked. */
+  readonly parking?: Parking | undefined;
   readonly lastFailure: Failure | null;
   /** Newest attempt recorded as started and not as failed; 0 for none. */
   readonly startedAttempt: number;

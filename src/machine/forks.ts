@@ -85,9 +85,14 @@ export function startFork(
     indexOwing(source, source, false, changes);
     const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;
     if (!(isNewest && isOpenFailure(source)))
-      indexOwing(source, { ...source, owed: undefined, unhandled }, true, changes);
+      indexOwing(
+        source,
+        { ...source, owed: undefined, leftParked: undefined, unhandled },
+        true,
+        changes,
+      );
   }
-  noteFork({ ...source, owed, unhandled }, run, changes);
+  noteFork({ ...source, owed, leftParked: undefined, unhandled }, run, changes);
   if (debtOf(source) !== null) changes.effects.push({ type: "debtChanged", runs: [source] });
   return run;
 }

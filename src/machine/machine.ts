@@ -341,6 +341,7 @@ export class Machine {
       case "Cancel":
       case "Pause":
       case "Resume":
+      case "StepSettled":
         return applyCall({ ...entry, command }, changes);
       case "Terminate":
         invariant(

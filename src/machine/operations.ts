@@ -26,14 +26,16 @@ import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation, StepProgress } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
+import { noteStopped } from "./parked.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
 
 /** Added to each timer, because its duration starts at some instant within the current ms of machine time. */
 const ROUNDING_MS = 1;
 
 /** Fields of an operation that are stored in its row but not in memory. */
-type StoredDetails = Pick<OperationRecord, "failure" | "lastHeartbeat">;
+type StoredDetails = Pick<OperationRecord, "failure" | "lastHeartbeat" | "parking">;
 
+const NO_PROGRESS = { startedAttempt: 0, interruptions: 0, hasHeartbeat: false, replicaId: 0 };
 const NO_DETAILS: StoredDetails = Object.freeze({ failure: null, lastHeartbeat: null });
 
 /** Adds the operation that waits for a child to end. Without `child`, it is a fork's placeholder for a child not adopted yet. */
@@ -79,15 +81,18 @@ export function setTimer(
   return APPLIED;
 }
 
-/** Changes the deadline of a pending timer or retry delay. Notifies the leader even if the deadline is the same. */
+/** Changes the deadline of a pending timer or retry delay, or gives a parked step one. Notifies the leader even if the deadline is the same. */
 export function moveDeadline(
   run: MachineRun,
   operation: PendingOperation,
   { deadline, changes }: { deadline: number; changes: BatchChanges },
 ): void {
-  const { key, attempt } = operation;
+  const { key, attempt, progress: before } = operation;
   const details = storedDetails(run, operation, changes);
-  putOperation(run, { ...operation, deadline }, { details, changes });
+  const progress = before?.isParked
+    ? betweenAttempts(before.hasHeartbeat, before.uncounted ?? 0)
+    : before;
+  putOperation(run, { ...operation, deadline, progress }, { details, changes });
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
 }
 
@@ -102,6 +107,7 @@ export function isTimerDue(run: MachineRun, key: string, machineTime: number): b
 export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges): CommandResult {
   const operation = run.pending(key);
   if (operation === undefined || isSettledPromise(operation)) return NOT_PENDING;
+  noteStopped(run, key, changes);
   removePending(run, key, changes);
   return APPLIED;
 }
@@ -138,7 +144,7 @@ export function startAttempt(
 ): CommandResult {
   const before = run.pending(key);
   const newest = Math.max(before?.attempt ?? 0, before?.progress?.startedAttempt ?? 0);
-  if (attempt <= newest) return REPEATED;
+  if (attempt <= newest || before?.progress?.isParked) return REPEATED;
   const interruptions = interrupted ? (before?.progress?.interruptions ?? 0) + 1 : 0;
   const details = storedDetails(run, before, changes);
   const hasHeartbeat = details.lastHeartbeat !== null;
@@ -151,7 +157,7 @@ export function startAttempt(
   };
   const failed = before?.attempt ?? 0;
   putOperation(run, { key, deadline: null, attempt: failed, progress }, { details, changes });
-  unpark(run, changes);
+  clearSuspension(run, changes);
   if (before !== undefined && before.deadline !== null) {
     changes.effects.push({ type: "timerRemoved", run, key });
   }
@@ -167,7 +173,7 @@ export function recordAttemptWorker(
 ): CommandResult {
   const { key, attempt, replicaId } = command;
   const before = run.pending(key);
-  if (attempt <= (before?.attempt ?? 0) || isBefore(attempt, before)) return REPEATED;
+  if (isOver(attempt, before)) return REPEATED;
   startAttempt(run, command, changes);
   const started = run.pending(key);
   invariant(
@@ -184,13 +190,13 @@ export function recordAttemptWorker(
  * A suspended run is loaded only for its next event or timer. An attempt in progress is neither, so this clears the mark to make the next
  * leader load the run.
  */
-function unpark(run: MachineRun, changes: BatchChanges): void {
+function clearSuspension(run: MachineRun, changes: BatchChanges): void {
   if (run.suspendedThrough === null || run.suspendedThrough < run.lastSeq) return;
   run.suspendedThrough = null;
   putRunRecord(run, changes);
 }
 
-/** Records that an attempt failed and when the next one is due. */
+/** Records that an attempt failed and when the next one is due or that the step is parked. */
 export function failAttempt(
   run: MachineRun,
   entry: Entry<StepAttemptFailed>,
@@ -198,7 +204,7 @@ export function failAttempt(
 ): CommandResult {
   const { key, attempt, failure, retryDelayMs } = entry.command;
   const before = run.pending(key);
-  if (attempt <= (before?.attempt ?? 0) || isBefore(attempt, before)) return REPEATED;
+  if (isOver(attempt, before)) return REPEATED;
   const deadline = deadlineAfter(changes.machineTime, retryDelayMs);
   appendEvent(run, entry, changes);
   const known = before?.progress?.hasHeartbeat === true;
@@ -207,7 +213,13 @@ export function failAttempt(
     (known ? storedDetails(run, before, changes).lastHeartbeat : null);
   const uncounted = (before?.progress?.uncounted ?? 0) + (entry.command.uncounted ? 1 : 0);
   const progress = betweenAttempts(lastHeartbeat !== null, uncounted);
-  const details = { failure, lastHeartbeat };
+  const { parking, call } = entry.command;
+  const details = { failure, lastHeartbeat, parking: parking && { ...parking, call } };
+  if (parking !== undefined) {
+    const parked = { ...NO_PROGRESS, ...progress, isParked: true } as const;
+    putOperation(run, { key, deadline: null, attempt, progress: parked }, { details, changes });
+    return APPLIED;
+  }
   putOperation(run, { key, deadline, attempt, progress }, { details, changes });
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
   return APPLIED;
@@ -229,7 +241,7 @@ export function takeOverAttempts(
 
 /** Returns the progress of a step whose attempt has failed. That attempt has ended, so the count of interruptions is reset. */
 function betweenAttempts(hasHeartbeat: boolean, uncounted: number): StepProgress | null {
-  const progress = { startedAttempt: 0, interruptions: 0, hasHeartbeat, replicaId: 0 };
+  const progress = { ...NO_PROGRESS, hasHeartbeat };
   if (uncounted > 0) return { ...progress, uncounted };
   return hasHeartbeat ? progress : null;
 }
@@ -241,7 +253,7 @@ export function keepHeartbeat(
   changes: BatchChanges,
 ): CommandResult {
   const before = run.pending(key);
-  if (attempt <= (before?.attempt ?? 0) || isBefore(attempt, before)) return REPEATED;
+  if (isOver(attempt, before)) return REPEATED;
   const lastHeartbeat = heartbeat.length === 0 ? null : heartbeat;
   const { failure } = storedDetails(run, before, changes);
   const { startedAttempt = 0, interruptions = 0, replicaId = 0 } = before?.progress ?? {};
@@ -254,9 +266,10 @@ export function keepHeartbeat(
   return APPLIED;
 }
 
-/** True if a later attempt is recorded as started. */
-function isBefore(attempt: number, operation: PendingOperation | undefined): boolean {
-  return attempt < (operation?.progress?.startedAttempt ?? 0);
+/** True if the attempt is recorded as failed or a later one as started, or if the step is parked. */
+function isOver(attempt: number, operation: PendingOperation | undefined): boolean {
+  const { startedAttempt = 0, isParked = false } = operation?.progress ?? {};
+  return attempt <= (operation?.attempt ?? 0) || attempt < startedAttempt || isParked;
 }
 
 function storedDetails(
@@ -283,7 +296,8 @@ function putOperation(
   const { failure, lastHeartbeat } = details ?? NO_DETAILS;
   const { startedAttempt = 0, interruptions = 0, replicaId = 0, uncounted } = progress ?? {};
   const steps = { attempt, failure, startedAttempt, interruptions, lastHeartbeat, replicaId };
-  const record = { deadline, ...steps, uncounted, child, isSettled, place, debounceKey };
+  const parking = progress?.isParked && details?.parking;
+  const record = { deadline, ...steps, uncounted, parking, child, isSettled, place, debounceKey };
   changes.putReadable(operationStateKey(run, key), encodeOperationRecord(record));
   const oldDeadline = before?.deadline ?? null;
   if (oldDeadline !== null) changes.remove(timerKey(run, { key, deadline: oldDeadline }));

@@ -2,7 +2,8 @@
  * Owed compensations: a compensation that has failed is owed until it succeeds in a fork, or its run is dismissed or removed. The run
  * record has the keys. Only runs of replay rules 3 record which steps are compensations, so no other run owes any.
  *
- * A run also owes the messages that it has not handled (unhandled.ts), until it is forked, dismissed or removed.
+ * A run also owes the messages that it has not handled (unhandled.ts) and a look at the parked steps that it has given up (parked.ts),
+ * until it is forked, dismissed or removed.
  *
  * Invariant: an ended run that owes anything is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
  */
@@ -30,19 +31,22 @@ export function noteCompensation(
   putRunRecord(run, changes);
 }
 
+type Debts = Pick<RunRecord, "owed" | "leftParked" | "unhandled">;
+
 /** Returns what a run owes, a compensation first; null if it owes nothing. */
-export function debtOf({ owed, unhandled }: Pick<RunRecord, "owed" | "unhandled">): Debt | null {
+export function debtOf({ owed, leftParked, unhandled }: Debts): Debt | null {
   if (owed !== undefined) return "compensation";
+  if (leftParked !== undefined) return "parked";
   return unhandled === undefined ? null : "messages";
 }
 
-/** The value in the index of a run that owes no compensation. */
-const ONLY_MESSAGES = Uint8Array.of(1);
+/** The debts by the byte that is their value in the index. That of a compensation is empty. */
+export const DEBT_BYTES: readonly Debt[] = ["compensation", "messages", "parked"];
 
 /** Adds an ended run to the index, or removes it. Does nothing if its record owes nothing. */
 export function indexOwing(
   run: RunName,
-  record: Pick<RunRecord, "status" | "startedAt" | "owed" | "unhandled">,
+  record: Debts & Pick<RunRecord, "status" | "startedAt">,
   isOwing: boolean,
   changes: BatchChanges,
 ): void {
@@ -51,7 +55,10 @@ export function indexOwing(
   const key = statusKey(run, record);
   if (isOwing) {
     changes.runs.troubled.owing.set(key, debt);
-    changes.put(owedKey(key), debt === "messages" ? ONLY_MESSAGES : NO_VALUE);
+    changes.put(
+      owedKey(key),
+      debt === "compensation" ? NO_VALUE : Uint8Array.of(DEBT_BYTES.indexOf(debt)),
+    );
   } else if (changes.runs.troubled.owing.delete(key)) changes.remove(owedKey(key));
 }
 

@@ -48,6 +48,7 @@ import {
   startAttempt,
 } from "./operations.ts";
 import { noteCompensation } from "./owed.ts";
+import { noteStopped } from "./parked.ts";
 import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -79,6 +80,11 @@ export function applyToRun(
   const { command } = entry;
   switch (command.type) {
     case "Checkpoint":
+      if (command.unparkedBy === "stop") {
+        // An operator was first.
+        if (run.pending(command.key) === undefined) return NOT_PENDING;
+        noteStopped(run, command.key, changes);
+      }
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
       if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);

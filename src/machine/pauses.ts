@@ -28,19 +28,35 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
 
 /** Resumes a run. With `onlySteps`, retries its steps, even if the run is not paused. */
 export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): CallOutcome {
-  const isApplicable = entry.command.onlySteps === true ? canRetryNow(run) : run.pauseSeq !== null;
+  const { onlySteps, stepKey } = entry.command;
+  if (stepKey !== undefined) return retryStep(run, entry, run.pending(stepKey), changes);
+  const isApplicable = onlySteps === true ? canRetryNow(run) : run.pauseSeq !== null;
   if (!isApplicable) return "repeated";
   applyResume(run, entry, changes);
   return "done";
 }
 
-/** True if steps of a run can be retried immediately: they are in a retry delay and the run is not paused, or one of them paused it. */
+/** True if steps of a run can be retried immediately: they are parked or in a retry delay and the run is not paused, or one of them paused it. */
 export function canRetryNow(run: ActiveRun): boolean {
   if (run.pauseSeq !== null) return run.is("exhausted");
-  for (const { attempt, deadline } of run.pendingOperations()) {
-    if (attempt > 0 && deadline !== null) return true;
-  }
+  for (const operation of run.pendingOperations()) if (isBetweenAttempts(operation)) return true;
   return false;
+}
+
+function isBetweenAttempts({ attempt, deadline, progress }: PendingOperation): boolean {
+  return attempt > 0 && (deadline !== null || progress?.isParked === true);
+}
+
+function retryStep(
+  run: MachineRun,
+  entry: Entry<Resume>,
+  step: PendingOperation | undefined,
+  changes: BatchChanges,
+): CallOutcome {
+  if (step === undefined || !isBetweenAttempts(step) || run.pauseSeq !== null) return "repeated";
+  appendEvent(run, entry, changes);
+  moveDeadline(run, step, { deadline: changes.machineTime, changes });
+  return "done";
 }
 
 /** Resumes a cancelled run if it is paused, and returns true if so. The Resume event is derived, not in the log. */
@@ -63,7 +79,11 @@ function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChange
   run.pauseSeq = null;
   putRunRecord(run, changes);
   for (const operation of run.pendingOperations()) {
-    const deadline = deadlineAfterResume(operation, pausedMs, changes);
+    // Only a retry ends the wait of a parked step.
+    const isRetried = entry.command.onlySteps === true && isBetweenAttempts(operation);
+    const deadline = isRetried
+      ? changes.machineTime
+      : deadlineAfterResume(operation, pausedMs, changes);
     if (deadline !== null) moveDeadline(run, operation, { deadline, changes });
   }
   changes.runs.troubled.classify(run);

@@ -28,6 +28,7 @@ export const REQUEST_KINDS = {
   Terminate: "terminate",
   Pause: "pause",
   Resume: "resume",
+  StepSettled: "step",
   QueueSet: "queue",
   RunDelete: "delete",
   RunDismiss: "dismiss",

@@ -416,6 +416,7 @@ export function applyDismiss(command: RunDismiss, changes: BatchChanges): Comman
         ...record,
         dismissedAt: changes.machineTime,
         owed: undefined,
+        leftParked: undefined,
         unhandled: undefined,
       }),
     );

@@ -41,11 +41,14 @@ export function endRun(
   run.pauseSeq = null;
   leaveChildren(run, status, changes);
   if (run.is("hasFailureHandler")) enqueueFailureHandler(run, { ...entry, status }, changes);
+  let parked: string[] | undefined;
   let startedSteps: string[] | undefined;
   for (const operation of run.pendingOperations()) {
     removeRows(run, operation, changes);
     if ((operation.progress?.startedAttempt ?? 0) > 0) (startedSteps ??= []).push(operation.key);
+    if (operation.progress?.isParked) (parked ??= []).push(operation.key);
   }
+  if (parked !== undefined) run.leftParked = [...(run.leftParked ?? []), ...parked.toSorted()];
   // A fork must not start these again if they are atMostOnce. Older members would write another record, and none runs beside rules 2.
   if (startedSteps !== undefined && !rulesOf(activeStart(run, changes).rules).recordsStartedSteps)
     startedSteps = undefined;

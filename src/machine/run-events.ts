@@ -145,6 +145,7 @@ export function runningRecord(run: MachineRun, runId: Uint8Array = run.runId): R
     pauseSeq: run.pauseSeq,
     forkedTo: run.forkedTo,
     owed: run.owed,
+    leftParked: run.leftParked,
   };
 }
 

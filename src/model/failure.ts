@@ -360,3 +360,21 @@ export function read(target: object, key: string): unknown {
 export function isGivenUp({ code, cause }: Failure): boolean {
   return code === "ERR_STEP_INTERRUPTED" && cause?.code === "ERR_RUNTIME_CLOSED";
 }
+
+const UNANSWERED_CODE =
+  /^(?:ERR_(?:STEP_TIMEOUT|HEARTBEAT_TIMEOUT|STEP_INTERRUPTED|UNSERIALIZABLE_VALUE|PAYLOAD_TOO_LARGE|OUTCOME_UNKNOWN)|ECONNRESET|ECONNABORTED|EPIPE|E(?:SOCKET)?TIMEDOUT|UND_ERR_(?:SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/;
+const UNANSWERED_CLASS =
+  /^(?:Type|Range|Reference|Syntax)Error$|(?:Connection|Timeout|Abort)Error$/;
+
+/**
+ * True if an attempt ended without the service's answer, so it may have taken effect: it timed out or was aborted, its connection broke,
+ * its result could not be stored, or it threw one of JavaScript's own errors, as a bug after the call does.
+ */
+export function isUnanswered(failure: Failure): boolean {
+  for (let one: Failure | null = failure; one !== null; one = one.cause) {
+    const names = [one.name, ...notesOf(one.fields)];
+    if (UNANSWERED_CODE.test(one.code) || names.some((name) => UNANSWERED_CLASS.test(name)))
+      return true;
+  }
+  return false;
+}

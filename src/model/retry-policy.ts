@@ -22,10 +22,11 @@ export interface RetryPolicy {
   /** `full`: a random time up to the delay. `equal`: half of the delay, plus a random time up to the other half. @defaultValue "equal" */
   jitter?: "none" | "full" | "equal" | undefined;
   /**
-   * What happens when the attempts or `maximumDuration` are exhausted. `fail`: the step fails. `pause`: its run is paused, and when the
-   * run is resumed the step gets the same number of attempts again. @defaultValue "fail"
+   * What happens when the attempts or `maximumDuration` are exhausted. `fail`: the step fails. `park`: the step stays pending, and its run
+   * needs attention, until an operator retries, completes or fails it. `pause`: its run is paused, and when the run is resumed the step gets
+   * the same number of attempts again. @defaultValue "fail"
    */
-  whenExhausted?: "fail" | "pause" | undefined;
+  whenExhausted?: "fail" | "park" | "pause" | undefined;
   /** Error classes or names. An error is not retried if it or one of its causes matches one. */
   nonRetryableErrors?:
     | ReadonlyArray<string | (abstract new (...args: never[]) => Error)>
@@ -43,7 +44,7 @@ export interface ResolvedRetryPolicy {
   /** Null for no bound. */
   readonly maximumDurationMs: number | null;
   readonly jitter: "none" | "full" | "equal";
-  readonly whenExhausted: "fail" | "pause";
+  readonly whenExhausted: "fail" | "park" | "pause";
   readonly nonRetryableErrors: ReadonlyArray<string | (abstract new (...args: never[]) => Error)>;
   readonly shouldRetry: ((error: Error, attempt: number) => boolean) | null;
 }
@@ -199,8 +200,9 @@ function refusalOf(
   for (const kind of policy.nonRetryableErrors) {
     if (matchesError(error, kind)) return fail("nonRetryableErrors");
   }
-  // After the last attempt, `shouldRetry` could change only the reason.
-  if (policy.shouldRetry === null || attempt >= policy.maximumAttempts) return null;
+  // After the last attempt, `shouldRetry` could change only the reason. But an error that it refuses must not park.
+  const isLast = attempt >= policy.maximumAttempts && policy.whenExhausted !== "park";
+  if (policy.shouldRetry === null || isLast) return null;
   try {
     const asError = isInstance(error, Error) ? error : errorOf(failureOf(error));
     return policy.shouldRetry(asError, attempt) ? null : fail("shouldRetry");
@@ -280,9 +282,13 @@ function checkJitter(value: unknown, field: string): "none" | "full" | "equal" {
   });
 }
 
-function checkOnExhausted(value: unknown, field: string): "fail" | "pause" {
-  if (value === "fail" || value === "pause") return value;
-  throw new InvalidArgumentError({ field, expected: '"fail" or "pause"', found: shown(value) });
+function checkOnExhausted(value: unknown, field: string): ResolvedRetryPolicy["whenExhausted"] {
+  if (value === "fail" || value === "park" || value === "pause") return value;
+  throw new InvalidArgumentError({
+    field,
+    expected: '"fail", "park" or "pause"',
+    found: shown(value),
+  });
 }
 
 function checkErrorKinds(

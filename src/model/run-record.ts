@@ -13,6 +13,7 @@ import type { RequestKind, RequestOutcome } from "./commands/command-choices.ts"
 import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./commands/command-choices.ts";
 import { failureFromWire, failureToWire } from "./commands/failure-wire.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./commands/queue-commands.ts";
+import { PARKING, type Parking } from "./commands/run-commands.ts";
 import type { ChildRecord } from "./commands/run-links.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./commands/run-links.ts";
 import type { RunEvent } from "./history-event.ts";
@@ -70,6 +71,8 @@ export interface RunRecord {
   readonly owed?: readonly string[] | undefined;
   /** Seqs of the messages that it owes, because it failed or timed out without handling them; never empty. @defaultValue none */
   readonly unhandled?: readonly number[] | undefined;
+  /** Keys of the parked steps that it has given up (machine/parked.ts); never empty. @defaultValue none */
+  readonly leftParked?: readonly string[] | undefined;
 }
 
 /** A pending operation: a timer (`attempt` 0), or a step during or between attempts. */
@@ -89,6 +92,8 @@ export interface OperationRecord {
   readonly replicaId?: number | undefined;
   /** Number of the failed attempts that do not count. @defaultValue 0 */
   readonly uncounted?: number | undefined;
+  /** Set while the step is parked. */
+  readonly parking?: Parking | undefined;
   /** The child that the operation waits for. */
   readonly child?: ChildRecord | undefined;
   /** True for a promise that is already settled. @defaultValue false */
@@ -163,6 +168,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
     owed: record.owed === undefined ? null : [...record.owed],
     unhandled: record.unhandled === undefined ? null : [...record.unhandled],
+    leftParked: record.leftParked === undefined ? null : [...record.leftParked],
   }).finish(UNTIL_SAVED);
 }
 
@@ -191,6 +197,7 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     ...(wire.forkedTo ? { forkedTo: forkedToFromWire(wire.forkedTo) } : null),
     ...(dismissedAt === null ? null : { dismissedAt }),
     ...(wire.startedSteps.length > 0 ? { startedSteps: wire.startedSteps } : null),
+    ...(wire.leftParked.length > 0 ? { leftParked: wire.leftParked } : null),
     ...(wire.owed.length > 0 ? { owed: wire.owed } : null),
     ...(wire.unhandled.length > 0
       ? { unhandled: wire.unhandled.map((seq) => uint64(seq, "RunRecord.unhandled")) }
@@ -224,6 +231,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     lastHeartbeat,
     replicaId: record.replicaId || null,
     uncounted: record.uncounted || null,
+    parking: record.parking === undefined ? null : PARKING.toWire(record.parking),
     child: child === undefined ? null : { ...child, policy: childPolicyToWire(child.policy) },
     isSettled: record.isSettled === true ? true : null,
     place: place === undefined ? null : queueEntryToWire(place),
@@ -244,6 +252,7 @@ export function decodeOperationRecord(encoded: Uint8Array): OperationRecord {
     lastHeartbeat: someBytes(wire.lastHeartbeat, "OperationRecord.lastHeartbeat"),
     ...(replicaId === 0 ? null : { replicaId }),
     ...(wire.uncounted ? { uncounted: uint32(wire.uncounted, "OperationRecord.uncounted") } : null),
+    ...(wire.parking ? { parking: PARKING.fromWire(wire.parking) } : null),
     ...(wire.child ? { child: childFromWire(wire.child) } : null),
     ...(flag(wire.isSettled, "OperationRecord.isSettled") ? { isSettled: true } : null),
     ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),

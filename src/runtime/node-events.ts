@@ -133,12 +133,13 @@ export function nodeListener({ events, host, joining }: NodeListenerOptions): Gr
       if (outcome.type === "value") defineLazy(event, "value", outcome.payload);
       runs.emit("checkpointSet", event);
     },
-    stepFailed: ({ workflowId, runNumber, workflowName }, { key, failure, retryDelayMs }) => {
+    stepFailed: ({ workflowId, runNumber, workflowName }, { failure, ...failed }) => {
       // A step that is stopped between attempts has its cancellation as its outcome.
-      const isStopped = retryDelayMs === null && failure.code === "ERR_CANCELLED";
+      const isStopped =
+        failed.retryDelayMs === null && !failed.isParked && failure.code === "ERR_CANCELLED";
       if (isStopped || !events.has("stepFailed")) return;
       const error = errorOf(failure);
-      runs.emit("stepFailed", { workflowId, runNumber, workflowName, key, error, retryDelayMs });
+      runs.emit("stepFailed", { workflowId, runNumber, workflowName, ...failed, error });
     },
     runEnded: (ended, reader) => {
       if (END_EVENTS.some(hasListener)) emitRunEnd(runs, ended, reader.waitMsAtEnd(ended));

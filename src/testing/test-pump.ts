@@ -222,6 +222,8 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
     query: (target, request, bounds) => during((service) => service.query(target, request, bounds)),
     describe: (target, bounds) => during((service) => service.describe(target, bounds)),
     retry: (target, bounds) => during((service) => service.retry(target, bounds)),
+    settleStep: (target, request, bounds) =>
+      during((service) => service.settleStep(target, request, bounds)),
     events: (target, request, bounds) =>
       during((service) => service.events(target, request, bounds)),
     stream: (target, request, bounds) =>

@@ -30,8 +30,8 @@ export type Owing = Readonly<Record<NonNullable<RunSummary["owes"]>, number>>;
 /** The body of `POST /bulk`. */
 export interface BulkRequest {
   readonly filter: { readonly cause: string };
-  /** `delete` needs the role admin. `discard` is for dead letters. */
-  readonly do: "fork" | "retry" | "discard" | "dismiss" | "delete";
+  /** `delete` needs the role admin. `fail` is for parked steps, and `discard` for dead letters. */
+  readonly do: "fork" | "retry" | "fail" | "discard" | "dismiss" | "delete";
   /** The cause as the caller saw it. If it has more runs or a later failure, nothing is done. */
   readonly confirmed?: Pick<CauseAnswer, "count" | "lastFailedAt"> | undefined;
   /** Only for `dismiss`. */
@@ -76,6 +76,7 @@ const REASONS = {
   failed: "failed",
   compensation: "owes a compensation",
   messages: "unhandled messages",
+  parked: "parked",
   retrying: "retrying",
   deadLetter: "dead letter",
   paused: "paused, out of attempts",
@@ -105,17 +106,17 @@ export function causeState({ reason, parents, count }: CauseAnswer): string {
 
 /** Counts the runs that owe something; undefined if there are none. */
 export function countOwing(runs: readonly Pick<RunSummary, "owes">[]): Owing | undefined {
-  const owing = { compensation: 0, messages: 0 };
+  const owing = { compensation: 0, parked: 0, messages: 0 };
   for (const { owes } of runs) if (owes !== undefined) owing[owes] += 1;
-  return owing.compensation + owing.messages === 0 ? undefined : owing;
+  return Object.values(owing).some(Boolean) ? owing : undefined;
 }
 
 /** Returns a text such as `1 owes a compensation, 2 have unhandled messages`; "" if no run owes anything. */
-export function owingText(
-  { compensation, messages }: Owing = { compensation: 0, messages: 0 },
-): string {
+export function owingText(owing: Partial<Owing> = {}): string {
+  const { compensation = 0, parked = 0, messages = 0 } = owing;
   const texts = [
     compensation > 0 && `${compensation} ${compensation === 1 ? "owes" : "owe"} a compensation`,
+    parked > 0 && `${parked} ${parked === 1 ? "has" : "have"} given up a parked step`,
     messages > 0 && `${messages} ${messages === 1 ? "has" : "have"} unhandled messages`,
   ];
   return texts.filter(Boolean).join(", ");
@@ -123,18 +124,23 @@ export function owingText(
 
 /** Returns what the runs of a cause owe, unless that is the cause itself. */
 export function causeDebts({ reason, owing }: CauseAnswer): string {
-  return reason === "compensation" || reason === "messages" ? "" : owingText(owing);
+  return reason === "failed" || reason === null ? owingText(owing) : "";
 }
 
 /** Returns the bulk action that repairs the runs of a cause; null if there is none. */
-export function repairOf({ reason, step }: CauseAnswer): "fork" | "retry" | null {
+export function repairOf({ reason, step, count, owing }: CauseAnswer): "fork" | "retry" | null {
+  // These runs have ended.
+  if (reason === "parked" && owing?.parked === count) return null;
   if (reason === "blocked" && step !== null) return "fork";
   if (reason === "failed") return "fork";
-  return ["retrying", "paused", "blocked", "deadLetter"].includes(reason ?? "") ? "retry" : null;
+  return ["retrying", "parked", "paused", "blocked", "deadLetter"].includes(reason ?? "")
+    ? "retry"
+    : null;
 }
 
 const VERBS = {
   fork: ["Resuming", "Resumed"],
+  fail: ["Failing the parked steps of", "Failed the parked steps of"],
   retry: ["Retrying", "Retried"],
   discard: ["Discarding the dead letters of", "Discarded the dead letters of"],
   dismiss: ["Dismissing", "Dismissed"],
@@ -154,13 +160,13 @@ export function bulkOutcomes(bulk: BulkAnswer): string[] {
   const { skippedChildren = 0, skippedOwing = 0 } = bulk;
   const isRepair = bulk.do === "fork" || bulk.do === "retry";
   const notRepaired = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
-  const skipReason = isRepair ? notRepaired : "not failed";
+  const skipReason = isRepair ? notRepaired : bulk.do === "fail" ? "not parked" : "not failed";
   const counts = [
     [completed, "completed"],
     [running, "in progress"],
     [isRepair ? done - completed - running - failedAgain : 0, "ended otherwise"],
     [skipped - skippedChildren - skippedOwing, `skipped (${skipReason})`],
-    [skippedOwing, "skipped (a compensation or unhandled messages are owed)"],
+    [skippedOwing, "skipped (something is owed)"],
     [skippedChildren, "skipped (a parent may have made up for the failure: fork or dismiss by id)"],
     [refused, `refused (${refusal})`],
   ] as const;

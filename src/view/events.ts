@@ -27,7 +27,10 @@ export function eventText(event: ShownEvent, config = ""): string {
   const operation = operationName(key);
   const name = occurrenceName(operation) + (config === "" ? "" : ` ${config}`);
   if (type === "AttributesSet") return `attributes ${valueText(value, VALUE_CHARACTERS_MAX)}`;
-  if (type === "StepAttemptFailed") return `${name} failed${attemptText(value)}`;
+  if (type === "StepAttemptFailed")
+    return `${name} failed${attemptText(value)}${event.parking ? ", parked" : ""}`;
+  if (event.parking) return `${name} ${event.hasFailed ? "failed" : "completed"} by an operator`;
+  if (type === "Resume") return `${name} retried`;
   if (type === "TimerFired") return timerText(operation, name);
   if (type === "UpdateCompleted")
     return `update ${name} ${event.hasFailed ? "failed" : "completed"}`;

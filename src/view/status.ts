@@ -71,6 +71,7 @@ const BLOCKED = "Blocked";
 /** What a run owes, as the end of a sentence. */
 export const DEBTS = {
   compensation: "owes a compensation",
+  parked: "has given up a parked step",
   messages: "has unhandled messages",
 } as const;
 
@@ -97,9 +98,14 @@ const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", 
 /** Returns the status of a run at `now`, which is machine time in ms. */
 export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
   const status = summaryOf(run, now);
-  if (run.needsLook === "compensation" || run.needsLook === "messages") {
-    const debt =
-      run.status === "running" ? "refuses messages, its history is full" : DEBTS[run.needsLook];
+  const { needsLook } = run;
+  const isOpen = run.status === "running";
+  if (
+    needsLook === "compensation" ||
+    needsLook === "messages" ||
+    (needsLook === "parked" && !isOpen)
+  ) {
+    const debt = isOpen ? "refuses messages, its history is full" : DEBTS[needsLook];
     return { mark: "look", text: `${status.text}; ${debt}`, cause: null };
   }
   const debt = run.owes && DEBTS[run.owes];
@@ -156,6 +162,20 @@ export function forkTexts(
   return [...(names.length > 0 ? [kept] : []), ...(run.forkFrom === undefined ? [] : [advice])];
 }
 
+/** Says what a run with a parked step holds up; "" if nothing. */
+export function behindText({
+  waitingBehind,
+  queue,
+}: Pick<RunDescription, "waitingBehind" | "queue">): string {
+  const { queuedRuns = 0, mapItems = 0, scheduleId = null } = waitingBehind ?? {};
+  const parts = [
+    mapItems > 0 && `${mapItems} ${mapItems === 1 ? "item" : "items"} of its map`,
+    queuedRuns > 0 && `${queuedRuns} ${queuedRuns === 1 ? "run" : "runs"} in the queue ${queue}`,
+    scheduleId !== null && `the schedule ${scheduleId}, unless its runs may overlap`,
+  ].filter(Boolean);
+  return parts.length === 0 ? "" : `Waiting behind it: ${parts.join("; ")}`;
+}
+
 const NEW_ID = ", needs a new id if it is sent again";
 
 /** Returns a line for each compensation that a run owes and one for its unhandled messages, with what to do about it, or its unconsumed signals. */
@@ -166,6 +186,7 @@ export function owedTexts(
     | "runNumber"
     | "status"
     | "owedCompensations"
+    | "leftParked"
     | "unhandledMessages"
     | "unconsumedSignals"
   >,
@@ -183,6 +204,12 @@ export function owedTexts(
     return `Owes the compensation ${operationName(key).name}. ${advice}`;
   });
   if (owed.length > lines.length) lines.push(`and ${owed.length - lines.length} more`);
+  const left = (run.leftParked ?? []).map((key) => rowName(operationName(key)));
+  if (left.length > OWED_SHOWN_MAX) left.splice(OWED_SHOWN_MAX, Infinity, "and more");
+  if (left.length > 0)
+    lines.push(
+      `Has given up the parked step ${left.join(", ")}. Check its effect, then: raftwork dismiss ${name}`,
+    );
   const signals = (run.unconsumedSignals ?? []).map((one) => `${one.name} (event ${one.index})`);
   if (signals.length > OWED_SHOWN_MAX) signals.splice(OWED_SHOWN_MAX, Infinity, "and more");
   if (signals.length > 0) lines.push(`Signals that nothing has consumed: ${signals.join(", ")}`);
@@ -243,6 +270,14 @@ function runningOf(run: StatusInput, now: number): StatusSummary {
     ({ key, kind }) => kind === "canStart" || (!key.startsWith("$") && !WRITE_KINDS.has(kind)),
   );
   const [worst] = worstFirst(operations.filter(({ attempt }) => attempt > 0));
+  if (worst?.parked !== undefined) {
+    const parked = operations.filter((one) => one.parked !== undefined);
+    return {
+      mark: "look",
+      text: `Parked: ${namesText(worstFirst(parked))}`,
+      cause: rootCause ?? worst.lastError,
+    };
+  }
   if (run.isHeld === true) return { mark: "waits", text: heldText(operations), cause: null };
   if (worst !== undefined && failuresOf(worst) >= ATTENTION_AFTER_ATTEMPTS) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
@@ -281,10 +316,13 @@ function failuresOf({ attempt, uncountedAttempts = 0 }: PendingOperation): numbe
   return attempt - uncountedAttempts;
 }
 
-/** Sorts operations by their failed attempts that count, the most first. */
+/** Sorts operations: the parked ones first, then by their failed attempts that count. */
 export function worstFirst<T extends PendingOperation>(operations: readonly T[]): T[] {
   return [...operations].sort(
-    (one, other) => failuresOf(other) - failuresOf(one) || other.attempt - one.attempt,
+    (one, other) =>
+      Number(!one.parked) - Number(!other.parked) ||
+      failuresOf(other) - failuresOf(one) ||
+      other.attempt - one.attempt,
   );
 }
 

@@ -81,7 +81,7 @@ describe.each([1440, 390])("at %i px", (width) => {
     await include.uncheck();
     await check(page, "debt-dialog");
     await button("Dismiss 2 runs").click();
-    await page.getByText("1 skipped (a compensation or unhandled messages are owed)").waitFor();
+    await page.getByText("1 skipped (something is owed)").waitFor();
 
     await page.locator(".row", { hasText: "trip-3" }).click();
     await page.getByLabel("More actions").click();
@@ -177,7 +177,7 @@ test("the command names debts, and dismisses them only when told to", async () =
   expect(await shell.run("raftwork list --needs-look")).toContain("(owes a compensation) no seats");
   const dismiss = `raftwork dismiss --cause ${/^[\da-f-]{17}/m.exec(causes)?.[0]}`;
   expect(await shell.run(dismiss)).toBe(
-    "Dismissed 2 runs: 1 skipped (a compensation or unhandled messages are owed)\n" +
+    "Dismissed 2 runs: 1 skipped (something is owed)\n" +
       "To dismiss those too, and give up what they owe, add --include-owing.\n",
   );
   expect(await shell.run(`${dismiss} --include-owing`)).toBe("Dismissed 1 run\n");

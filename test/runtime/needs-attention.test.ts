@@ -9,6 +9,7 @@ const NOTHING: LookCounts = {
   definition: 0,
   blocked: 0,
   paused: 0,
+  parked: 0,
   retrying: 0,
   deadLetter: 0,
   schedule: 0,

@@ -78,7 +78,11 @@ test("what failed runs owe shows in their cause, their rows and the metrics, unt
   ]);
   const metrics = async () =>
     (await got(`${served.server.url}metrics`)).text.match(/(?<=^raftwork_runs_owing).*/gm);
-  expect(await metrics()).toEqual(['{owes="compensation"} 1', '{owes="messages"} 1']);
+  expect(await metrics()).toEqual([
+    '{owes="compensation"} 1',
+    '{owes="parked"} 0',
+    '{owes="messages"} 1',
+  ]);
 
   // A fork under another id leaves the failed run in its cause.
   using _ = refunds.work();
@@ -86,7 +90,11 @@ test("what failed runs owe shows in their cause, their rows and the metrics, unt
   const [from] = (await owing.describe()).owedCompensations;
   const fork = await owing.fork({ from, workflowId: "again" });
   await expect(fork.waitForCompletion()).rejects.toThrow("no seats");
-  expect(await metrics()).toEqual(['{owes="compensation"} 0', '{owes="messages"} 1']);
+  expect(await metrics()).toEqual([
+    '{owes="compensation"} 0',
+    '{owes="parked"} 0',
+    '{owes="messages"} 1',
+  ]);
 });
 
 test.each(["dismiss", "delete"])(
@@ -96,9 +104,7 @@ test.each(["dismiss", "delete"])(
     await failTrips(served);
     const first = await applyToCause(served, { do: action });
     expect(first).toMatchObject({ done: 2, skipped: 2, skippedOwing: 2 });
-    expect(bulkOutcomes(first)).toEqual([
-      "2 skipped (a compensation or unhandled messages are owed)",
-    ]);
+    expect(bulkOutcomes(first)).toEqual(["2 skipped (something is owed)"]);
     expect(await causesOf(served)).toMatchObject([
       { count: 2, owing: { compensation: 1, messages: 1 } },
     ]);

@@ -9,7 +9,6 @@ import {
   causePlace,
   causeState,
   causeTitle,
-  owingText,
   repairOf,
 } from "../../src/view/causes.ts";
 import { lengthText } from "../../src/view/format.ts";
@@ -17,21 +16,13 @@ import { type Address, address, follow, isUnfiltered, linkTo } from "../app/addr
 import { now } from "../app/clock.ts";
 import { isAdmin, mayOperate } from "../app/live.ts";
 import { clockText } from "../parts/clock-text.ts";
-import { ConfirmCount, Dialog, Reason } from "../parts/dialog.tsx";
-import { textField } from "../parts/fields.ts";
 import { StatusIcon } from "../parts/icons.tsx";
+import { lazy } from "../parts/lazy.tsx";
 import { MenuItem, More } from "../parts/menu.tsx";
-import { ACTION_LABELS, runsText } from "./action-labels.ts";
-import {
-  causes,
-  causesError,
-  causesWith,
-  hideReport,
-  refresh,
-  reports,
-  startBulk,
-} from "./causes.ts";
-import { useForkPreview } from "./fork-preview.tsx";
+import { runsText } from "./action-labels.ts";
+import { causes, causesError, causesWith, hideReport, reports } from "./causes.ts";
+
+const BulkDialog = lazy(async () => (await import("./bulk-dialog.tsx")).BulkDialog);
 
 /** Number of causes above the list of all runs. The tab "Needs attention" has all of them. */
 const CAUSES_MAX = 8;
@@ -132,6 +123,11 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
           <button type="button" onClick={() => onAct(action)}>
             {action === "fork" ? "Resume" : "Retry"} {all}
           </button>
+          {reason === "parked" && (
+            <More label={`More for ${causePlace(cause)}`}>
+              <MenuItem text="Fail the parked steps" onClick={() => onAct("fail")} />
+            </More>
+          )}
           {reason === "deadLetter" && (
             <More label={`More for ${causePlace(cause)}`}>
               <MenuItem text="Discard the dead letters" onClick={() => onAct("discard")} />
@@ -146,97 +142,6 @@ function Cause({ cause, onAct }: { cause: CauseAnswer; onAct: (action: BulkActio
         </div>
       )}
     </li>
-  );
-}
-
-const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
-  fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
-  retry: "Each run makes its next attempt now.",
-  discard:
-    "The dead letters with this cause are removed. Each graph continues without their results.",
-  dismiss: ACTION_LABELS.dismiss.text,
-  delete: `Earlier runs with the same ids are deleted too. Children that are not in this cause stay, and so do onFailure runs. ${ACTION_LABELS.delete.text}`,
-};
-
-function BulkDialog({
-  cause: first,
-  action,
-  onClose,
-}: {
-  cause: CauseAnswer;
-  action: BulkAction;
-  onClose: () => void;
-}) {
-  const shown = useSignal(first);
-  const cause = shown.value;
-  const includeOwing = useSignal(false);
-  const { compensation = 0, messages = 0 } = cause.owing ?? {};
-  const owing = action === "dismiss" || action === "delete" ? compensation + messages : 0;
-  const count = cause.count - (includeOwing.value ? 0 : owing);
-  const runs = runsText(count);
-  const label =
-    action === "discard"
-      ? `Discard the dead letters of ${runs}`
-      : ACTION_LABELS[action].bulkLabel(runs);
-  const isStarted = useSignal(false);
-  const body = { cause: cause.id, children: "resume" } as const;
-  const preview = useForkPreview(action === "fork" ? { path: "/forks/preview", body } : null);
-  const submit = async (form: FormData): Promise<void> => {
-    try {
-      const options = { reason: textField(form, "reason"), includeOwing: includeOwing.value };
-      await startBulk(cause, action, { ...preview.chosen, ...options });
-    } catch (error) {
-      // If the cause has grown, ask again for its present runs.
-      await refresh();
-      shown.value = causes.value?.find(({ id }) => id === cause.id) ?? cause;
-      throw error;
-    }
-    isStarted.value = true;
-  };
-  const close = (): void => {
-    onClose();
-    // The report may be out of view, and the button that had the focus disappears with its cause.
-    if (isStarted.peek()) document.querySelector<HTMLElement>(".report")?.focus();
-  };
-  return (
-    <Dialog
-      title={`${label}?`}
-      verb={label}
-      isDanger={action === "delete" || action === "discard"}
-      isPending={preview.isPending || count === 0}
-      onSubmit={submit}
-      onClose={close}
-    >
-      <p class="quoted-cause">
-        <b>{causePlace(cause)}</b>
-        {cause.error}
-      </p>
-      <p>
-        {BULK_TEXTS[action]}
-        {action === "retry" &&
-          cause.reason === "deadLetter" &&
-          " A flow node starts over: it repeats its steps and children, and waits for its signals again."}
-      </p>
-      {preview.view}
-      {owing > 0 && (
-        <label class="check">
-          <input type="checkbox" onChange={() => (includeOwing.value = !includeOwing.value)} />
-          <span>
-            <b>{owingText(cause.owing)}.</b> Include {owing === 1 ? "it" : "them"}, and give up what
-            is owed
-          </span>
-        </label>
-      )}
-      {action === "dismiss" && <Reason />}
-      {action === "delete" && <ConfirmCount count={count} />}
-      {action === "fork" && cause.parents > 0 && (
-        <p>
-          <b>Children are resumed too.</b> Each continues from its failure, under the fork of its
-          topmost parent.
-        </p>
-      )}
-      <p class="hint">The node does the work, so you can close this tab.</p>
-    </Dialog>
   );
 }
 

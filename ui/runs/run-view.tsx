@@ -20,6 +20,7 @@ import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
 import { MessagesView } from "./messages-view.tsx";
 import { events, run, runError } from "./open-run.ts";
+import { ParkedSteps } from "./parked-steps.tsx";
 import { ApprovalCard, PromiseCards, SignalCard } from "./questions.tsx";
 import { forkName } from "./run-link.tsx";
 import { StackView } from "./stack-view.tsx";
@@ -57,6 +58,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
         <Actions run={open} />
       </header>
       <StatusBanner run={open} />
+      <ParkedSteps key={`parked ${rowKey(open)}`} run={open} />
       <GraphWaits key={`waits ${rowKey(open)}`} run={open} />
       {isGraph.value && <GraphView key={rowKey(open)} />}
       {open.approvals?.map((approval) => (
@@ -195,8 +197,10 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
 function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
   const { mark, text, cause } = summarizeStatus(open, now.value);
   const origin = open.failedBecauseOf;
-  // The list of dead letters has the same error.
-  const isListed = open.needsLook === "deadLetter" && open.graph !== undefined;
+  // The list of dead letters or parked steps has the same error.
+  const isListed =
+    (open.needsLook === "deadLetter" && open.graph !== undefined) ||
+    open.waitingBehind !== undefined;
   // The cards of approval requests ask the same question.
   if (open.approvals !== undefined && text.startsWith("Asks")) return null;
   return (

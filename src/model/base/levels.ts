@@ -68,4 +68,6 @@ export const LEVELS = {
   uncountedAttempts: 6,
   /** An orderly stop records its attempts as failed. An older leader would not know that their outcome is unknown. */
   givenUpAttempts: 6,
+  /** `StepAttemptFailed.parking`, StepSettled and `Resume.stepKey`. Until then, a step that would park pauses its run. */
+  parkedSteps: 6,
 } as const;

@@ -241,6 +241,8 @@ export interface Resume extends ReasonedCall {
   readonly type: "Resume";
   /** Only retries steps: those of a run that is not paused, or that a step has paused. @defaultValue false */
   readonly onlySteps?: boolean | undefined;
+  /** With `onlySteps`: the one step to retry. @defaultValue all */
+  readonly stepKey?: string | undefined;
 }
 
 /** Settles a promise of a run. The first settlement wins. */
@@ -251,6 +253,11 @@ export interface PromiseSettled extends CallRef {
   readonly workflowName?: undefined;
   readonly key: string;
   readonly outcome: Outcome;
+}
+
+/** Gives a parked step an operator's outcome. */
+export interface StepSettled extends Omit<PromiseSettled, "type"> {
+  readonly type: "StepSettled";
 }
 
 /** The table entries of a call's target and request id. */
@@ -290,14 +297,12 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
   PromiseSettled: commandForm(10, "promiseSettled", {
     message: raftwork.PromiseSettled,
     toWire: ({ outcome, ...rest }: PromiseSettled) => ({ ...rest, ...outcomeToWire(outcome) }),
-    fromWire: (wire): PromiseSettled => ({
-      type: "PromiseSettled",
-      workflowId: name(wire.workflowId, "PromiseSettled.workflowId"),
-      runNumber: someUint64(wire.runNumber, "PromiseSettled.runNumber"),
-      requestId: id(wire.requestId, "PromiseSettled.requestId"),
-      key: keyFromWire(wire.key, "PromiseSettled.key"),
-      outcome: outcomeFromWire(wire),
-    }),
+    fromWire: (wire) => settlementFromWire("PromiseSettled", wire),
+  }),
+  StepSettled: commandForm(45, "stepSettled", {
+    message: raftwork.StepSettled,
+    toWire: ({ outcome, ...rest }: StepSettled) => ({ ...rest, ...outcomeToWire(outcome) }),
+    fromWire: (wire) => settlementFromWire("StepSettled", wire),
   }),
   Update: tableForm(11, "Update", { ...MESSAGE_FIELDS, isUnvalidated: MESSAGE_FIELDS.keepId }),
   Cancel: tableForm(15, "Cancel", { ...REASONED_FIELDS, heldFrom: optional(uint64) }),
@@ -307,8 +312,26 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
     fromWire: terminateFromWire,
   }),
   Pause: tableForm(17, "Pause", { ...REASONED_FIELDS, stepKey: optional(text) }),
-  Resume: tableForm(18, "Resume", { ...REASONED_FIELDS, onlySteps: optional(flag) }),
+  Resume: tableForm(18, "Resume", {
+    ...REASONED_FIELDS,
+    onlySteps: optional(flag),
+    stepKey: optional(text),
+  }),
 };
+
+function settlementFromWire<Type extends "PromiseSettled" | "StepSettled">(
+  type: Type,
+  wire: raftwork.PromiseSettled.$Properties,
+): Omit<PromiseSettled, "type"> & { readonly type: Type } {
+  return {
+    type,
+    workflowId: name(wire.workflowId, `${type}.workflowId`),
+    runNumber: someUint64(wire.runNumber, `${type}.runNumber`),
+    requestId: id(wire.requestId, `${type}.requestId`),
+    key: keyFromWire(wire.key, `${type}.key`),
+    outcome: outcomeFromWire(wire),
+  };
+}
 
 /** Encodes a start. */
 export function startToWire(command: RunStart): raftwork.RunStart.$Properties {

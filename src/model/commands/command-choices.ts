@@ -59,6 +59,7 @@ export const CALL_KINDS: readonly RequestKind[] = [
   "queue",
   "delete",
   "dismiss",
+  "step",
 ];
 
 /** Outcome of a start call. Stored under its request id, and returned again for a retry. */
@@ -96,7 +97,8 @@ export type RequestKind =
   | "fork"
   | "queue"
   | "delete"
-  | "dismiss";
+  | "dismiss"
+  | "step";
 
 /** Outcome of any call. `stale`: a fork must be planned again. */
 export type RequestOutcome = StartOutcome | CallOutcome | "stale";

@@ -27,6 +27,8 @@ export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   ...inLevel(4, [39]),
   // 44 RunUnhandled.
   ...inLevel(5, [44]),
+  // 45 StepSettled.
+  ...inLevel(6, [45]),
 ]);
 
 function inLevel(level: number, numbers: readonly number[]): [number, number][] {
@@ -56,8 +58,15 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [30, 5],
     ]),
   ],
-  // StepAttemptFailed: uncounted.
-  [4, new Map([[10, LEVELS.uncountedAttempts]])],
+  // Checkpoint.unparked_by is not listed, because it follows a parking, and every checkpoint would have to be scanned.
+  // StepAttemptFailed: uncounted, parking.
+  [
+    4,
+    new Map([
+      [10, LEVELS.uncountedAttempts],
+      [11, LEVELS.parkedSteps],
+    ]),
+  ],
   // TimerFired: settles.
   [7, new Map([[4, 2]])],
   // Signal: follow, workflow_name, keep_id.
@@ -88,6 +97,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [8, 5],
     ]),
   ],
+  // Resume: step_key.
+  [18, new Map([[8, LEVELS.parkedSteps]])],
   // RunComplete: all_seen.
   [20, new Map([[5, 2]])],
   // RunFail: all_seen, unhandled.

@@ -18,6 +18,7 @@ import {
   type RunFork,
   type RunStart,
   type Signal,
+  type StepSettled,
   type TerminateCall,
   type Update,
 } from "./call-commands.ts";
@@ -121,7 +122,8 @@ export type CallCommand =
   | Cancel
   | TerminateCall
   | Pause
-  | Resume;
+  | Resume
+  | StepSettled;
 
 /** Any command. */
 export type Command =
@@ -143,6 +145,7 @@ export type Command =
   | Terminate
   | Pause
   | Resume
+  | StepSettled
   | RunParked
   | RunComplete
   | RunFail

@@ -2,8 +2,8 @@
 
 import { raftwork } from "../../gen/raftwork.js";
 import { type Attribute, attributeFromWire, attributeToWire } from "../state/attribute.ts";
-import { list, optional } from "../wire/message-codec.ts";
-import { bytes, choice, flag, id, malformed, name, uint32, uint64 } from "../wire/wire.ts";
+import { list, type MessageCodec, messageCodec, optional } from "../wire/message-codec.ts";
+import { bytes, choice, flag, id, malformed, name, text, uint32, uint64 } from "../wire/wire.ts";
 import { type RunStart, startFromWire, startToWire } from "./call-commands.ts";
 import { type CallFacts, callFactsFromWire, callFactsToWire } from "./call-facts.ts";
 import type { Failure, Outcome, RunFork, RunRef } from "./command.ts";
@@ -33,7 +33,31 @@ export interface Checkpoint extends RunRef {
   readonly calledAtMs?: number | undefined;
   /** Set for a step or a call to another run, in place of `calledAtMs`, if its run has the rule `recordsCalls`. */
   readonly call?: CallFacts | undefined;
+  /** Set for a step that was parked. `stop`: it was cancelled, or its saga has failed. */
+  readonly unparkedBy?: "operator" | "stop" | undefined;
 }
+
+/** What an operator needs to know about a parked step. */
+export interface Parking {
+  readonly idempotencyKey: string;
+  /** True if an operator cannot give its result. */
+  readonly refusesValue?: boolean | undefined;
+  /** True if an attempt ended without the service's answer. */
+  readonly isOutcomeUnknown?: boolean | undefined;
+  /** In the step's row: the facts for its checkpoint. */
+  readonly call?: CallFacts | undefined;
+}
+
+const CALL_FACTS = optional({ fromWire: callFactsFromWire, toWire: callFactsToWire });
+const UNPARKED_BY = [undefined, "operator", "stop"] as const;
+
+/** The encoding of {@link Parking}. */
+export const PARKING: MessageCodec<Parking> = messageCodec("Parking", raftwork.Parking, {
+  idempotencyKey: text,
+  refusesValue: optional(flag),
+  isOutcomeUnknown: optional(flag),
+  call: CALL_FACTS,
+});
 
 /** Records the start of a step attempt before it runs. Not a history event. */
 export interface StepAttemptStarted extends RunRef {
@@ -70,6 +94,8 @@ export interface StepAttemptFailed extends RunRef {
   readonly call?: CallFacts | undefined;
   /** True if the attempt does not count towards the step's maximum. */
   readonly uncounted?: boolean | undefined;
+  /** Set if no attempt follows until an operator decides. */
+  readonly parking?: Parking | undefined;
 }
 
 /** A heartbeat of a step attempt. Not a history event. */
@@ -215,8 +241,22 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       tookMs = 0,
       calledAtMs = 0,
       call: facts,
+      unparkedBy: by,
     }: Checkpoint) => {
       const call = facts === undefined ? null : callFactsToWire(facts);
+      if (by !== undefined) {
+        const unparkedBy = UNPARKED_BY.indexOf(by);
+        return {
+          workflowId,
+          runId,
+          key,
+          ...outcomeToWire(outcome),
+          tookMs,
+          calledAtMs,
+          call,
+          unparkedBy,
+        };
+      }
       return outcome.type === "value"
         ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs, call }
         : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs, call };
@@ -246,7 +286,8 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
     retryDelayMs: uint64,
     lastHeartbeat: optional(bytes),
     uncounted: optional(flag),
-    call: optional({ fromWire: callFactsFromWire, toWire: callFactsToWire }),
+    call: CALL_FACTS,
+    parking: optional(PARKING),
   }),
   StepHeartbeat: tableForm(5, "StepHeartbeat", {
     ...REF_FIELDS,
@@ -327,6 +368,12 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
 };
 
 function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
+  if (wire.unparkedBy) {
+    const unparkedBy = choice(UNPARKED_BY, wire.unparkedBy, "Checkpoint.unparkedBy");
+    const { workflowId, runId, key, value, failure, tookMs, calledAtMs, call } = wire;
+    const plain = { workflowId, runId, key, value, failure, tookMs, calledAtMs, call };
+    return { ...checkpointFromWire(plain as typeof wire), unparkedBy };
+  }
   const outcome = outcomeFromWire(wire);
   // No spread in the most frequent commands: after one, each property is added on the slow path.
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");

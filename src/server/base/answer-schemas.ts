@@ -90,6 +90,13 @@ const pendingOperation: v.GenericSchema<PendingOperationAnswer> = v.object({
   lastError: nullableText,
   waitingFor: v.optional(v.picklist(STEP_WAITS)),
   label: v.optional(v.string()),
+  parked: v.optional(
+    v.object({
+      idempotencyKey: v.string(),
+      isOutcomeUnknown: v.boolean(),
+      canComplete: v.boolean(),
+    }),
+  ),
   startedAt: v.optional(nullableNumber),
   nodeId: v.optional(v.string()),
   lastHeartbeatAt: v.optional(v.number()),
@@ -139,13 +146,14 @@ const rowEntries = {
       "definition",
       "blocked",
       "paused",
+      "parked",
       "retrying",
       "deadLetter",
       "schedule",
     ]),
   ),
   rootCause: nullableText,
-  owes: v.optional(v.picklist(["compensation", "messages"])),
+  owes: v.optional(v.picklist(["compensation", "parked", "messages"])),
   dismissal: v.optional(v.object({ at: v.number(), reason: v.string() })),
   deadLetters: v.optional(v.object({ count: v.number(), nodeName: v.string() })),
   pendingOperations: v.array(pendingOperation),
@@ -224,6 +232,10 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
   owedCompensations: v.array(v.string()),
+  leftParked: v.optional(v.array(v.string())),
+  waitingBehind: v.optional(
+    v.object({ queuedRuns: v.number(), mapItems: v.number(), scheduleId: nullableText }),
+  ),
   unhandledMessages: v.array(
     v.object({
       kind: v.picklist(["signal", "update"]),
@@ -273,6 +285,7 @@ const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
   given: v.optional(v.object({ value: v.optional(value), preview: v.optional(preview) })),
   startedAt: v.optional(v.number()),
   hasFailed: v.optional(v.literal(true)),
+  parking: v.optional(v.picklist(["parked", "byOperator"])),
   stack: v.optional(stack),
   model: v.optional(
     v.object({

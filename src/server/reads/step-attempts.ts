@@ -19,6 +19,7 @@ export interface StepAttempt {
 export function attemptOf({ command }: RunEvent): StepAttempt | null {
   const { type } = command;
   if (type !== "Checkpoint" && type !== "StepAttemptFailed") return null;
+  if (type === "Checkpoint" && command.unparkedBy !== undefined) return null;
   const { key, tookMs = 0 } = command;
   const own = key.lastIndexOf("/") + 1;
   if (!key.startsWith("step:", own)) return null;

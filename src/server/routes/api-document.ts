@@ -34,6 +34,7 @@ const NAMED: Readonly<Record<string, v.GenericSchema>> = {
 
 const PART_TEXTS: Readonly<Record<string, string>> = {
   nodeId: "Node id, percent-encoded",
+  step: "Name or key of a step, percent-encoded",
   id: "Workflow id, percent-encoded; or ~ followed by the id in base64url, which `.` and `..` require",
   schedule: "Schedule id, encoded like a workflow id",
   promiseId: "Id of the promise, as ctx.promise returns it",

@@ -1,5 +1,5 @@
 /**
- * Bulk operations: the node forks, retries, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
+ * Bulk operations: the node forks, retries, fails, dismisses or deletes all runs of a cause, and reports what became of them. An operation lives in this node's memory.
  * Each of its calls is an ordinary one, so if the node dies, the runs that it has not reached simply remain in their cause.
  */
 
@@ -14,7 +14,7 @@ import type { BulkAnswer, BulkRequest, CauseAnswer } from "../../view/causes.ts"
 import { settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
-import { hasCause, type ListedName, shortHash } from "../stats/causes.ts";
+import { hasCause, type ListedName, parkedWithCause, shortHash } from "../stats/causes.ts";
 import type { RouteCall } from "./route.ts";
 import { parentOf } from "./run-family.ts";
 
@@ -34,6 +34,7 @@ interface Repaired extends RunName {
 const OUTCOMES = {
   fork: "done",
   retry: "done",
+  fail: "stepFailed",
   discard: "discarded",
   dismiss: "dismissed",
   delete: "deleted",
@@ -153,12 +154,8 @@ export class BulkOperation {
       const { do: action, children, afterFailure, reason = "", includeOwing } = this.request;
       if (needsLook === "deadLetter" && found?.startedAt === startedAt)
         return await this.#settle(found, call);
-      const applies =
-        action === "retry" || action === "discard"
-          ? action === "retry" && ["retrying", "paused", "blocked"].includes(needsLook ?? "")
-          : needsLook === "failed" ||
-            (action === "dismiss" && (needsLook === "compensation" || needsLook === "messages")) ||
-            (action === "fork" && reader.mismatchOf(name) !== null);
+      if (action === "fail" && found?.startedAt === startedAt) return await this.#fail(found, call);
+      const applies = found !== null && appliesTo(action, found, reader.mismatchOf(name) !== null);
       const parentId = applies && action === "fork" ? answeringParent(node, name, ids) : undefined;
       if (!applies || found?.startedAt !== startedAt || parentId !== undefined) {
         this.#counts.skipped += 1;
@@ -203,6 +200,18 @@ export class BulkOperation {
     const { do: action, includeOwing = false } = this.request;
     if (includeOwing || (action !== "dismiss" && action !== "delete")) return false;
     return needsLook === "failed" && (owes !== undefined || this.#owingIds.has(workflowId));
+  }
+
+  /** Fails those parked steps of a run that have the cause. */
+  async #fail(run: RunStatusSummary, { node, client, auditRun }: BulkCall): Promise<void> {
+    const keys = parkedWithCause(node, run, this.request.filter.cause);
+    const handle = client.runAt(run);
+    const results = await Promise.allSettled(keys.map((key) => handle.failStep(key)));
+    // The first failure may end the run, or the saga of the others.
+    const isDone = results.some(({ status }) => status === "fulfilled");
+    if (!isDone && results[0]?.status === "rejected") throw results[0].reason;
+    this.#counts[isDone ? "done" : "skipped"] += 1;
+    if (isDone) auditRun(run.workflowId, OUTCOMES.fail);
   }
 
   /** Retries or discards those dead letters of a run that have the cause. */
@@ -264,6 +273,22 @@ export class BulkOperation {
     };
     return { answer, failed };
   }
+}
+
+function appliesTo(
+  action: BulkRequest["do"],
+  run: RunStatusSummary,
+  isBlockedFork: boolean,
+): boolean {
+  const { needsLook, status, owes } = run;
+  if (action === "retry")
+    return (
+      status === "running" && ["retrying", "parked", "paused", "blocked"].includes(needsLook ?? "")
+    );
+  if (action === "discard" || action === "fail") return false;
+  if (needsLook === "failed") return true;
+  if (action === "fork") return isBlockedFork;
+  return action === "dismiss" && (owes !== undefined || needsLook === "messages");
 }
 
 /**

@@ -25,11 +25,11 @@ export const causeId: v.GenericSchema<string> = v.pipe(
   v.regex(/^(other|[\da-f]{8}(-[\da-f]{8})?)$/, "Expected the id of a cause"),
 );
 
-const ACTIONS = ["fork", "retry", "discard", "dismiss", "delete"] as const;
+const ACTIONS = ["fork", "retry", "fail", "discard", "dismiss", "delete"] as const;
 const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
   v.strictObject({
     filter: v.strictObject({ cause: causeId }),
-    do: v.picklist(ACTIONS, "Expected fork, retry, discard, dismiss or delete"),
+    do: v.picklist(ACTIONS, "Expected fork, retry, fail, discard, dismiss or delete"),
     confirmed: v.optional(
       v.strictObject({ count: v.number(), lastFailedAt: v.nullable(v.number()) }),
     ),
@@ -82,6 +82,7 @@ const REASONS = [
   "definition",
   "blocked",
   "paused",
+  "parked",
   "retrying",
   "deadLetter",
   "schedule",
@@ -94,7 +95,7 @@ const causeAnswer = v.object({
   reason: v.nullable(v.picklist(REASONS)),
   count: number,
   parents: number,
-  owing: v.optional(v.object({ compensation: number, messages: number })),
+  owing: v.optional(v.object({ compensation: number, parked: number, messages: number })),
   firstFailedAt: v.nullable(number),
   lastFailedAt: v.nullable(number),
   newestWorkflowId: nullableText,

@@ -67,6 +67,13 @@ const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
 const nodeBody: v.GenericSchema<unknown, NodeBody> = v.strictObject({
   node: v.optional(v.string()),
 });
+const STEP_ROUTE = {
+  method: "POST",
+  role: "operate",
+  idempotencyKey: ONCE,
+  query,
+  answers: { 204: null },
+} as const;
 const rerunBody: v.GenericSchema<unknown, { readonly version?: number | undefined }> =
   v.strictObject({ version: v.optional(v.number()) });
 /** Options of a fork. */
@@ -210,13 +217,37 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/retry",
     role: "operate",
     summary:
-      "Immediately retries a run's waiting steps and dead letters, or the run itself if it is blocked on this node; with `node`, one dead letter",
+      "Immediately retries a run's parked and waiting steps and dead letters, or the run itself if it is blocked on this node; with `node`, one dead letter",
     idempotencyKey: ONCE,
     query,
     body: nodeBody,
     answers: { 204: null },
     handle: async (call) =>
       done(call.body.node === undefined ? runOf(call).retry() : settle(call, "retry")),
+  }),
+  route({
+    ...STEP_ROUTE,
+    path: "/runs/{id}/steps/{step}/retry",
+    summary: "Gives fresh attempts to a step that is parked or waits for a retry",
+    body: noBody,
+    handle: async (call) => done(runOf(call).retry({ step: call.path["step"] ?? "" })),
+  }),
+  route({
+    ...STEP_ROUTE,
+    path: "/runs/{id}/steps/{step}/complete",
+    summary: "Completes a parked step with a value; 409 if it is not parked",
+    body: v.strictObject({ value: v.optional(value) }),
+    handle: async (call) => {
+      const result = decodeInput(call.body.value, "value", call.view.isExact);
+      return done(runOf(call).completeStep(call.path["step"] ?? "", result));
+    },
+  }),
+  route({
+    ...STEP_ROUTE,
+    path: "/runs/{id}/steps/{step}/fail",
+    summary: "Lets a parked step fail with its last error; 409 if it is not parked",
+    body: noBody,
+    handle: async (call) => done(runOf(call).failStep(call.path["step"] ?? "")),
   }),
   route({
     method: "POST",

@@ -74,14 +74,15 @@ export class Children {
       known.openId = child.workflowId;
       this.#children.set(key, known);
     }
-    const { retrying, exhausted } = machine.troubled;
+    const { retrying, exhausted, parked } = machine.troubled;
     const failing: Child[] = [];
     const open: Child[] = [];
     const ended: Child[] = [];
     for (const child of this.#children.values()) {
       const active = child.openId === undefined ? undefined : machine.activeRun(child.openId);
       const status = child.end?.status;
-      const isStuck = active !== undefined && (retrying.has(active) || exhausted.has(active));
+      const isStuck =
+        active !== undefined && [retrying, exhausted, parked].some((runs) => runs.has(active));
       if (isStuck || status === "failed" || status === "timedOut") failing.push(child);
       else (status === undefined ? open : ended).push(child);
     }

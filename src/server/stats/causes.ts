@@ -6,8 +6,9 @@
  *
  * Messages are values. For callers who may not see values, causes are formed without them, so that neither an id nor a count depends on one.
  */
+
 import { createHash } from "node:crypto";
-import type { LookReason, RunSummary } from "../../api/description.ts";
+import type { LookReason, PendingOperation, RunSummary } from "../../api/description.ts";
 import { listRequest } from "../../api/list-request.ts";
 import type { ListAnswer } from "../../api/service.ts";
 import { debtOf } from "../../machine/owed.ts";
@@ -19,6 +20,8 @@ import { compareUtf8 } from "../../util/utf8-order.ts";
 import { type CauseAnswer, countOwing } from "../../view/causes.ts";
 import { operationName } from "../../view/operation-name.ts";
 import { worstFirst } from "../../view/status.ts";
+import { rootCauseText } from "../../workflow/calls/needs-attention.ts";
+import type { RunStatusSummary } from "../../workflow/calls/run-reader.ts";
 import type { ServedNode } from "../base/served-node.ts";
 
 /** A run's name and its position in lists. */
@@ -254,9 +257,9 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   if (run === null || run.needsLook === null || run.needsLook === "failed") return null;
   const { workflowId, runNumber, workflowName, startedAt, needsLook: reason } = run;
   const [worst] = worstFirst(run.pendingOperations);
-  const isOfStep = worst !== undefined && (reason === "retrying" || reason === "paused");
-  const owed =
-    reason === "compensation" ? core.group.reader.findRun(workflowId, runNumber)?.owed : [];
+  const isOfStep = worst !== undefined && ["retrying", "paused", "parked"].includes(reason);
+  const ended = run.owes && core.group.reader.findRun(workflowId, runNumber);
+  const owed = ended?.owed ?? ended?.leftParked;
   const nodeName = reason === "deadLetter" ? run.deadLetters?.nodeName : undefined;
   const key = isOfStep ? worst.key : (owed?.[0] ?? core.group.reader.mismatchOf(run)?.key);
   return {
@@ -330,6 +333,21 @@ function keyOf(
   const error = areHidden ? [] : origin.error.split(VARIABLE);
   const place = `${origin.reason}\n${origin.workflowName}\n${constantOf(step)}`;
   return { step, error, place, key: `${place}\n${constantOf(error)}` };
+}
+
+/** Returns the keys of a run's parked steps that have the cause with this id. */
+export function parkedWithCause({ core }: ServedNode, run: RunStatusSummary, id: string): string[] {
+  const { machine } = core.group.reader.state;
+  const { workflowName } = run;
+  const hasIt = ({ key, parked }: PendingOperation): boolean => {
+    const failure = (parked && machine.operation(run, key)?.lastFailure) ?? null;
+    const error = shortened(rootCauseText(failure) ?? "");
+    return (
+      failure !== null &&
+      hasCause({ reason: "parked", workflowName, step: operationName(key).name, error }, id)
+    );
+  };
+  return run.pendingOperations.filter(hasIt).map(({ key }) => key);
 }
 
 /** True if an error belongs to the cause with this id, or with this first half of one. */

@@ -308,7 +308,7 @@ function causeMetrics(node: ServedNode, causes: Causes): Metric[] {
       value: count,
     }));
   const debts = (): Sample[] =>
-    (["compensation", "messages"] as const).map((owes) => ({
+    (["compensation", "parked", "messages"] as const).map((owes) => ({
       labels: { owes },
       value: last.reduce((sum, { owing }) => sum + (owing?.[owes] ?? 0), 0),
     }));

@@ -212,7 +212,8 @@ const OUTCOMES: ReadonlySet<string> = new Set<OutcomeType>([
 /** Returns null unless the command records a failed attempt of a step. */
 function failedStep(command: Command): StepFailed | null {
   if (command.type === "StepAttemptFailed") {
-    const { key, failure, retryDelayMs } = command;
+    const { key, failure, retryDelayMs, parking } = command;
+    if (parking !== undefined) return { key, failure, retryDelayMs: null, isParked: true };
     return isGivenUp(failure) ? null : { key, failure, retryDelayMs };
   }
   if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return null;

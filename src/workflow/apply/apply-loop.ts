@@ -22,6 +22,7 @@ import {
 import type { CommandResult, Effect } from "../../machine/effects.ts";
 import { Machine } from "../../machine/machine.ts";
 import { readMembers, readPublished } from "../../machine/members.ts";
+import { DEBT_BYTES } from "../../machine/owed.ts";
 import { compareOperationKeys } from "../../model/base/operation-key.ts";
 import { allQueueStarts, allQueues } from "../../model/commands/queue-commands.ts";
 import {
@@ -516,7 +517,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
     for (const { key, value } of page)
       machine.troubled.owing.set(
         key.slice(owedKey("").length),
-        value.length > 0 ? "messages" : "compensation",
+        DEBT_BYTES[value[0] ?? 0] ?? "messages",
       );
 }
 

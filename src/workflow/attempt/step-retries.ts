@@ -1,4 +1,4 @@
-/** Decides what follows an attempt of a step that failed or was interrupted: a retry, a pause of the run, or the failure of the step. */
+/** Decides what follows an attempt of a step that failed or was interrupted: a retry, a wait for an operator, or the failure of the step. */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Failure } from "../../model/commands/command.ts";
@@ -23,8 +23,8 @@ interface FailedAttempt {
   readonly elapsedMs: number;
 }
 
-/** What follows a failed attempt. `pause`: the run is paused, and the step is retried when an operator resumes it. */
-type StepDecision = RetryDecision | { readonly type: "pause" };
+/** What follows a failed attempt. `exhausted`: the leader parks the step or pauses its run. */
+type StepDecision = RetryDecision | { readonly type: "exhausted" };
 
 /** A failed attempt that will be retried. */
 export interface Retry {
@@ -82,9 +82,10 @@ export class StepRetries {
       const fields = { workflowId, runNumber, key: this.#key, err: decision.thrown };
       this.#logger.error(fields, "shouldRetry threw; the step fails");
     }
-    if (decision.type === "fail" && policy.whenExhausted === "pause") {
+    if (decision.type === "fail" && policy.whenExhausted !== "fail") {
       const { reason } = decision;
-      if (reason === "maximumAttempts" || reason === "maximumDuration") return { type: "pause" };
+      if (reason === "maximumAttempts" || reason === "maximumDuration")
+        return { type: "exhausted" };
     }
     // The next attempt would have no time left.
     const leftMs = totalLeftMs(work, elapsedMs);

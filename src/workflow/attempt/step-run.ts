@@ -79,6 +79,11 @@ export function idempotencyKeyOf(runId: Uint8Array, key: string): string {
   return `rw-${Buffer.from(hash("sha256", bytes, "buffer")).toString("base64url")}`;
 }
 
+/** Returns the idempotency key of a step, which may be that of a step in another run. */
+export function stepKeyOf(run: ActiveRun, key: string, work: StepRunOptions["work"]): string {
+  return idempotencyKeyOf(work.keyOf?.runId ?? work.keyRunId ?? run.runId, work.keyOf?.key ?? key);
+}
+
 /** The parts of a context that have been used. */
 class StepParts {
   controller: AbortController | null = null;
@@ -131,10 +136,7 @@ export class StepRun implements StepContext {
 
   get idempotencyKey(): string {
     const { slot, operation, work } = this.#options;
-    this.#parts.idempotencyKey ??= idempotencyKeyOf(
-      work.keyOf?.runId ?? work.keyRunId ?? slot.run.runId,
-      work.keyOf?.key ?? operation.key,
-    );
+    this.#parts.idempotencyKey ??= stepKeyOf(slot.run, operation.key, work);
     return this.#parts.idempotencyKey;
   }
 

@@ -28,6 +28,7 @@ export interface StepFailed {
   readonly key: string;
   readonly failure: Failure;
   readonly retryDelayMs: number | null;
+  readonly isParked?: true;
 }
 
 /** Events of an engine. Called after the state has changed; must not throw. */

@@ -9,6 +9,7 @@
  * nothing in flight. So the next event restores it to where it was. The exception is a step that waits for a worker: the state does not
  * know it, but the leader's backlog does (leader/backlog.ts).
  */
+
 import { hasUnadopted } from "../../machine/adoption.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
@@ -20,6 +21,7 @@ import { areChildCancelsRequested } from "../leader/children.ts";
 import type { ActiveRunSource } from "../leader/dispatcher.ts";
 import { waitsForSignalsOnly } from "../leader/run-ends.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
+import { isInFailedSaga } from "../leader/step-parking.ts";
 import { timedOperation } from "../leader/timers.ts";
 
 export interface EvictionOptions {
@@ -218,6 +220,8 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
     const { key, work, stoppedBy } = operation;
     if (!WORK_KINDS[work.type].hasTask) continue;
     if (stoppedBy === null && isOnlyQueued?.(slot, operation) === true) continue;
+    if (run.pending(key)?.progress?.isParked && stoppedBy === null && !isInFailedSaga(operation))
+      continue;
     const timer = timedOperation(run, key);
     if (timer === undefined || work.type === "assign" || stoppedBy !== null) return false;
     // A step is anchored only between two attempts, by the retry timer in the state.

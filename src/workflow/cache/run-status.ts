@@ -25,6 +25,8 @@ export interface RunInspection {
   readonly keys: readonly string[];
   /** Seqs of the signals that it has received and not consumed. @defaultValue none */
   readonly unconsumed?: readonly number[] | undefined;
+  /** Number of items that have not started, in the maps around its parked steps. @defaultValue 0 */
+  readonly mapItems?: number | undefined;
 }
 
 interface RunStatusReaderOptions {
@@ -106,6 +108,7 @@ export class RunStatusReader {
       blockingError,
       keys: this.pendingKeys(run),
       unconsumed,
+      mapItems: itemsBehind(this.#slots.get(run)),
     };
   }
 
@@ -228,4 +231,12 @@ export async function queryRun<T>(
 function isBehind({ executor }: RunSlot, through: number): boolean {
   if (executor?.defersEvents === true) return false;
   return (executor?.consumedThrough ?? -1) < through;
+}
+
+function itemsBehind(slot: RunSlot | undefined): number {
+  const parked = [...(slot?.executor?.pending() ?? [])].filter(
+    ({ key }) => slot?.run.pending(key)?.progress?.isParked,
+  );
+  const maps = new Set(parked.flatMap(({ scope }) => [...scope.mapsAround()]));
+  return [...maps].reduce((sum, { next, end }) => sum + end - next, 0);
 }

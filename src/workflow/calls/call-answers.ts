@@ -144,6 +144,8 @@ export interface CallOfRun {
   readonly limits: HistoryLimits;
   /** Key of the promise that the call settles. @defaultValue it settles none */
   readonly promiseKey?: string | undefined;
+  /** Returns the error for a call that has had no effect. @defaultValue that is no error */
+  readonly repeated?: (() => Error) | undefined;
 }
 
 /**
@@ -170,6 +172,7 @@ export function checkCallResult(call: CallOfRun, result: CommandResult, machine:
     case "done":
       return;
     case "repeated":
+      if (call.repeated !== undefined) throw call.repeated();
       if (promiseKey === undefined) return;
       throw new PromiseSettledError({ workflowId, key: promiseKey });
     case "notFound":

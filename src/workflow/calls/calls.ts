@@ -22,6 +22,7 @@ import type {
   StartAnswer,
   StartedUpdate,
   StartRequest,
+  StepRequest,
   StreamAnswer,
   StreamRequest,
   UpdateRequest,
@@ -111,6 +112,7 @@ import {
 import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
 import type { EventVisitor, RunReader } from "./run-reader.ts";
 import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
+import { settleStep } from "./step-calls.ts";
 import { StreamCalls } from "./stream-calls.ts";
 import { UnhandledCalls } from "./unhandled-calls.ts";
 import { hasUpdate, UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
@@ -398,6 +400,10 @@ export class GroupCalls implements WorkflowService {
     if (!isGraph || run.status !== "running") return;
     if ((await engine.runStatus.inspect(run)).waitingFor === "blocked") return;
     await settleDeadLetters(this, { target, action: "retry" }, bounds);
+  }
+
+  settleStep(target: RunTarget, request: StepRequest, bounds: CallBounds): Promise<void> {
+    return settleStep(target, request, bounds, { ...this.#options, ...this.#callOptions(bounds) });
   }
 
   events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer> {

@@ -67,6 +67,7 @@ export class NeedsAttention {
     if (this.#missing.has(definitionOf(active))) return "definition";
     if (runStatus.waitingFor(active) === "blocked") return "blocked";
     if (machine.troubled.exhausted.has(active)) return "paused";
+    if (machine.troubled.parked.has(active)) return "parked";
     if (machine.troubled.retrying.has(active)) return "retrying";
     if (machine.troubled.full.has(active)) return "messages";
     if (machine.troubled.dead.has(active)) return "deadLetter";
@@ -74,9 +75,14 @@ export class NeedsAttention {
   }
 
   /** Returns the active runs with this first reason. */
-  #having(reason: "schedule" | "messages" | "deadLetter"): ActiveRun[] {
-    const { full, dead } = this.#options.machine.troubled;
-    const runs = { schedule: this.#blocking.keys(), messages: full, deadLetter: dead }[reason];
+  #having(reason: "schedule" | "messages" | "deadLetter" | "parked"): ActiveRun[] {
+    const { full, dead, parked } = this.#options.machine.troubled;
+    const runs = {
+      schedule: this.#blocking.keys(),
+      messages: full,
+      deadLetter: dead,
+      parked: parked.keys(),
+    }[reason];
     return [...runs].filter((run) => this.#reasonOfActive(run) === reason);
   }
 
@@ -96,7 +102,10 @@ export class NeedsAttention {
       const blockingError = this.#options.runStatus.blockingError(run);
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
-    if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
+    if (reason === "parked" && run.status !== "running")
+      return "It has given up a parked step, whose work may be missing or half done";
+    if (reason === "retrying" || reason === "paused" || reason === "parked")
+      return rootCauseText(this.#newestFailure(run));
     if (reason === "deadLetter") return this.deadLettersOf(run)?.lastError ?? null;
     if (reason === "compensation") return "A compensation has failed, so its saga is not undone";
     if (reason === "messages")
@@ -108,7 +117,7 @@ export class NeedsAttention {
       return (active && this.#blocking.get(active)) ?? null;
     }
     const last = this.#options.lastCommand(run);
-    return last.type === "RunFail" ? textOf(last.failure) : null;
+    return last.type === "RunFail" ? rootCauseText(last.failure) : null;
   }
 
   /** Counts the runs for each reason. */
@@ -116,20 +125,21 @@ export class NeedsAttention {
     const { machine, runStatus } = this.#options;
     const { failed, exhausted, retrying, owing } = machine.troubled;
     const schedule = this.#having("schedule").length;
-    const compensation = [...owing.values()].filter((debt) => debt === "compensation").length;
+    const debts = { compensation: 0, parked: 0, messages: 0 };
+    for (const debt of owing.values()) debts[debt] += 1;
+    const parked = this.#having("parked");
     const counts = {
       failed,
       definition: 0,
       blocked: 0,
-      paused: 0,
-      retrying: 0,
+      paused: exhausted.size,
+      parked: debts.parked + parked.length,
+      retrying: retrying.size - parked.filter((run) => retrying.has(run)).length,
       deadLetter: this.#having("deadLetter").length,
       schedule,
-      compensation,
-      messages: owing.size - compensation + this.#having("messages").length,
+      compensation: debts.compensation,
+      messages: debts.messages + this.#having("messages").length,
     };
-    counts.paused = exhausted.size;
-    counts.retrying = retrying.size;
     // A run counts for the first of its reasons.
     const countFor = (reason: "definition" | "blocked", run: ActiveRun): void => {
       if (reason === "blocked") counts.blocked += 1;
@@ -192,6 +202,7 @@ export class NeedsAttention {
     const { exhausted, retrying } = machine.troubled;
     yield* exhausted;
     yield* retrying;
+    yield* this.#having("parked").filter((run) => !retrying.has(run));
     yield* this.#having("messages");
     yield* this.#having("deadLetter");
     yield* this.#having("schedule");
@@ -200,13 +211,15 @@ export class NeedsAttention {
     }
   }
 
-  /** Returns the last failure of the operation with the most attempts that count. */
+  /** Returns the last failure of a parked step, or of the operation with the most attempts that count. */
   #newestFailure(run: RunView): Failure | null {
     const { machine } = this.#options;
     let worst: PendingOperation | undefined;
     for (const operation of machine.pendingOperations(run)) {
       // Waits alone can pause a run, by its step's `maximumDuration`.
-      const lead = countedAttempts(operation) - countedAttempts(worst);
+      const parked =
+        Number(operation.progress?.isParked ?? 0) - Number(worst?.progress?.isParked ?? 0);
+      const lead = parked || countedAttempts(operation) - countedAttempts(worst);
       if ((lead || operation.attempt - (worst?.attempt ?? 0)) > 0) worst = operation;
     }
     return worst === undefined ? null : (machine.operation(run, worst.key)?.lastFailure ?? null);
@@ -237,7 +250,7 @@ function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {
 }
 
 /** Formats the root cause. The outer errors only wrap it. */
-function textOf(failure: Failure | null): string | null {
+export function rootCauseText(failure: Failure | null): string | null {
   if (failure === null) return null;
   let root = failure;
   while (root.cause !== null) root = root.cause;

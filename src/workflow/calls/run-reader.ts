@@ -5,6 +5,7 @@
 
 import type {
   LookCounts,
+  ParkedStep,
   PendingOperation,
   RunSummary,
   UnconsumedSignal,
@@ -20,6 +21,7 @@ import type { Machine, RunView } from "../../machine/machine.ts";
 import { debtOf } from "../../machine/owed.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
+import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { RunStart } from "../../model/commands/command.ts";
@@ -32,6 +34,7 @@ import {
   START_KEY,
 } from "../../model/commands/command.ts";
 import { undecidedKeys } from "../../model/commands/fork-checks.ts";
+import type { Parking } from "../../model/commands/run-commands.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunIndex } from "../../model/run-index.ts";
@@ -262,6 +265,8 @@ export class RunReader {
       forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
       owedCompensations: run.owed ?? [],
+      ...(run.leftParked && { leftParked: run.leftParked }),
+      ...(isRunning && this.#waitingBehind(run, initial, inspection)),
       unhandledMessages,
       unconsumedSignals,
       ...(isRunning && applyLoop.machine.hold !== null && { isHeld: true }),
@@ -465,6 +470,23 @@ export class RunReader {
     return [...counts];
   }
 
+  #waitingBehind(
+    run: RunView,
+    start: RunStart | null,
+    { mapItems = 0 }: RunInspection,
+  ): Pick<DescribedRun, "waitingBehind"> {
+    const { machine } = this.#options.applyLoop;
+    const active = machine.activeRun(run.workflowId);
+    if (active === undefined || !machine.troubled.parked.has(active)) return {};
+    const queue = queueEntryOf(active, run.runNumber)?.queue;
+    const queuedRuns = queue === undefined ? 0 : (machine.queues.get(queue)?.waiting ?? 0);
+    const parentId = start?.parent?.workflowId ?? "";
+    const scheduleId = parentId.startsWith(SCHEDULE_RUN_PREFIX)
+      ? parentId.slice(SCHEDULE_RUN_PREFIX.length)
+      : null;
+    return { waitingBehind: { queuedRuns, mapItems, scheduleId } };
+  }
+
   #needsAttention(): NeedsAttention {
     const { applyLoop, runStatus } = this.#options;
     const lastCommand = (run: RunView): Command => this.lastCommand(run);
@@ -593,9 +615,18 @@ export class RunReader {
         ...(state?.uncounted && { uncountedAttempts: state.uncounted }),
         nextAttemptAt: state?.deadline ?? null,
         lastError: state?.lastFailure?.message ?? null,
+        ...(state?.parking && { parked: parkedStepOf(state.parking) }),
       };
     });
   }
+}
+
+function parkedStepOf({
+  idempotencyKey,
+  isOutcomeUnknown = false,
+  refusesValue,
+}: Parking): ParkedStep {
+  return { idempotencyKey, isOutcomeUnknown, canComplete: refusesValue !== true };
 }
 
 /** Returns the queue entry of an active run, whether it is waiting or admitted. */

@@ -171,10 +171,11 @@ export class Delivery {
         return;
       case "Resume":
         this.#executor.consume(event);
-        this.#executor.resumed();
+        this.#executor.resumed(command.stepKey);
         return;
       case "StepAttemptStarted":
       case "StepPlaced":
+      case "StepSettled":
       case "StepHeartbeat":
       case "TimerSet":
       case "TimerCancelled":

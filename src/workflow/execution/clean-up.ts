@@ -119,6 +119,8 @@ export class SagaCleanUp extends CleanUp {
     for (const operation of this.operations) {
       const isRunning = operation.work.type === "step" && operation.stoppedBy === null;
       if (isRunning && !this.#spares(operation.scope)) operations.stop(operation, error);
+      // A step that is spared goes on, unless it is parked.
+      else if (isRunning) operations.stop(operation, null);
     }
     await this.until(() => !some(this.operations, ({ stoppedBy }) => stoppedBy !== null));
     // Cancel the rest of the scope, which would otherwise work on undone results.

@@ -440,12 +440,13 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** Called when a Resume is consumed. */
-  resumed(): void {
+  resumed(stepKey?: string): void {
     // A Cancel resumes its run, and must reach the held steps before they start.
     this.isPaused = this.hasCancelAhead;
     this.hasResumed = true;
     this.isInPause = false;
-    for (const operation of this.operations.pending()) operation.resetAttempts(this.#now);
+    if (stepKey !== undefined) this.operations.get(stepKey)?.resetAttempts(this.#now);
+    else for (const operation of this.operations.pending()) operation.resetAttempts(this.#now);
   }
 
   /** The run has left its queue. The pending operations of a fork count as called now: no leader has started them. */

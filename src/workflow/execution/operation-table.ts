@@ -110,8 +110,8 @@ export class OperationTable {
     (this.#released ??= []).push(operation);
   }
 
-  /** Makes a pending step end without further retries. */
-  stop(operation: Operation, error: Error): void {
+  /** Makes a pending step end without further retries; without an error, only if it is parked. */
+  stop(operation: Operation, error: Error | null): void {
     operation.stoppedBy = error;
     (this.#stopped ??= []).push(operation);
   }

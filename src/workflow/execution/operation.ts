@@ -28,7 +28,7 @@ import type {
   SentCall,
   TimerSet,
 } from "../../model/commands/command.ts";
-import { errorOf, isGivenUp, isInstance } from "../../model/failure.ts";
+import { errorOf, isGivenUp, isInstance, isUnanswered } from "../../model/failure.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
@@ -71,6 +71,10 @@ export interface StepSettings {
   readonly totalTimeoutMs: number | null;
   readonly heartbeatTimeoutMs: number | null;
   readonly isAtMostOnce: boolean;
+  /** True if the step's own options have `whenExhausted`. */
+  readonly hasOwnExhaustion: boolean;
+  /** True if an operator cannot give its result. */
+  readonly refusesValue: boolean;
   /** Null for the default, which depends on whether the step is in a saga. */
   readonly cancellation: "wait" | "try" | null;
   readonly runOn: RunOn;
@@ -204,6 +208,14 @@ interface StepCount {
   readonly since: number;
 }
 
+/** What the history says about the failed attempts of a step. */
+interface FailedAttempts {
+  readonly newestFailed: number;
+  readonly isGivenUp: boolean;
+  /** One of them ended without the service's answer. */
+  readonly isUnanswered: boolean;
+}
+
 /** A proposed payload with the copy that was decoded from its bytes. */
 interface Prepared {
   readonly payload: Uint8Array;
@@ -239,8 +251,7 @@ export class Operation {
   #prepared: Prepared | null = null;
   #state: "pending" | "resolved" | "rejected" = "pending";
   /** Null until an attempt fails or the run resumes. */
-  #count: (StepCount & { readonly newestFailed: number; readonly isGivenUp: boolean }) | null =
-    null;
+  #count: (StepCount & FailedAttempts) | null = null;
 
   constructor(options: OperationOptions, calledAfterSeq: number, follows = 0, isRecorded = false) {
     this.key = options.key;
@@ -290,6 +301,11 @@ export class Operation {
     return this.#count?.isGivenUp === true;
   }
 
+  /** True if an attempt before this one ended without the service's answer. One that was lost with its node has no event. */
+  mayHaveTakenEffect(attempt: number): boolean {
+    return this.#count?.isUnanswered === true || attempt > (this.#count?.newestFailed ?? 0) + 1;
+  }
+
   /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     const { counted } = this;
@@ -301,6 +317,7 @@ export class Operation {
       waits,
       newestFailed: attempt,
       isGivenUp: isGivenUp(failure),
+      isUnanswered: this.mayHaveTakenEffect(attempt) || isUnanswered(failure),
     };
   }
 
@@ -314,6 +331,7 @@ export class Operation {
       waits: 0,
       newestFailed,
       isGivenUp: this.wasGivenUp,
+      isUnanswered: this.#count?.isUnanswered === true,
     };
   }
 

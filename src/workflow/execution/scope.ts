@@ -224,6 +224,14 @@ export class Scope {
     return reserved;
   }
 
+  /** Returns the maps with items that have not started, of which this scope is in an item. */
+  *mapsAround(): Iterable<ReservedNumbers> {
+    if (this.#parent === null) return;
+    const own = `scope:${this.#segment.slice(0, this.#segment.lastIndexOf("#"))}`;
+    for (const reserved of this.#parent.#reserved ?? []) if (reserved.base === own) yield reserved;
+    yield* this.#parent.mapsAround();
+  }
+
   /** Opens the next reserved instance. */
   openReserved(reserved: ReservedNumbers, name: string, seenThrough = 0): Scope {
     const number = reserved.next;

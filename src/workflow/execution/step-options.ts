@@ -38,6 +38,14 @@ export function constantOptions(options: StepOptions): StepOptions {
   return options;
 }
 
+const withoutValues = new WeakSet<StepOptions>();
+
+/** Marks the options of a step whose result an operator cannot give. */
+export function withoutValue(options: StepOptions): StepOptions {
+  withoutValues.add(options);
+  return options;
+}
+
 /** Builds the work of steps, with the defaults of one definition. */
 export class StepOptionsReader {
   /** The definition's default, which the option of a scope overrides. */
@@ -77,7 +85,9 @@ export class StepOptionsReader {
     const checked = optionsObject(field, options, KEYS);
     const semantics = checked.semantics ?? this.#defaults?.semantics;
     refuseRetry({ semantics, retry: checked.retry }, field);
-    const settings = parseSettings(withDefaults(checked, this.#defaults), field);
+    const merged = withDefaults(checked, this.#defaults);
+    if (merged.totalTimeout !== undefined) refusePark(checked, field, WITH_TOTAL_TIMEOUT);
+    const settings = parseSettings(merged, field, options);
     if (constants.has(options)) this.#constantSettings.set(options, settings);
     return { type: "step", fn, settings, afterFailure: checked.afterFailure };
   }
@@ -91,7 +101,21 @@ export class StepOptionsReader {
 export function checkStepOptions(options: StepOptions, field: string): void {
   const checked = optionsObject(field, options, KEYS);
   refuseRetry(checked, field);
+  if (checked.totalTimeout !== undefined) refusePark(checked, field, WITH_TOTAL_TIMEOUT);
   parseSettings(checked, field);
+}
+
+const WITH_TOTAL_TIMEOUT = "with totalTimeout, which ends the step";
+
+/** Refuses `whenExhausted: "park"` for a step that never parks. @throws {InvalidArgumentError} */
+export function refusePark(options: StepOptions | undefined, field: string, when: string): void {
+  if (options?.retry?.whenExhausted !== "park") return;
+  const expected = `"fail" or "pause" ${when}`;
+  throw new InvalidArgumentError({
+    field: `${field}.retry.whenExhausted`,
+    expected,
+    found: '"park"',
+  });
 }
 
 /** Refuses a retry policy for a step that is `atMostOnce`, by its own options or by its definition's. */
@@ -104,7 +128,8 @@ function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   });
 }
 
-function parseSettings(options: StepOptions, field: string): StepSettings {
+/** `own` are the step's options without the defaults. */
+function parseSettings(options: StepOptions, field: string, own?: StepOptions): StepSettings {
   const { retry, timeout, totalTimeout, heartbeatTimeout, cancellation } = options;
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
@@ -118,6 +143,8 @@ function parseSettings(options: StepOptions, field: string): StepSettings {
         ? null
         : parseDuration(heartbeatTimeout, `${field}.heartbeatTimeout`),
     isAtMostOnce,
+    hasOwnExhaustion: own?.retry?.whenExhausted !== undefined,
+    refusesValue: own !== undefined && withoutValues.has(own),
     cancellation:
       cancellation === undefined
         ? null

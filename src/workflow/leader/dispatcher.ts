@@ -10,7 +10,7 @@
  */
 
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
-import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
+import type { ActiveRun, PendingOperation, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { LEVELS } from "../../model/base/levels.ts";
@@ -430,8 +430,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   #release(slot: RunSlot, operation: Operation): void {
     const { key, scope, work } = operation;
     const task = slot.tasks.get(key);
-    const hasRows = timedOperation(slot.run, key) !== undefined || task?.hasRows === true;
     const known = slot.run.pending(key);
+    const hasRows = (known !== undefined && isWaiting(known)) || task?.hasRows === true;
     const isCutOff =
       work.type === "step" &&
       work.settings.isAtMostOnce &&
@@ -474,8 +474,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Removes timers and tasks that earlier leaders or executors left for operations that are no longer pending. */
   #cleanUp(slot: RunSlot, executor: RunExecutor): void {
     const { operations } = executor;
-    for (const { operation } of timersOf([slot.run])) {
-      const { key } = operation;
+    for (const { key } of [...slot.run.pendingOperations()].filter(isWaiting)) {
       // The run's own timers have keys that no operation can have.
       if (operations.get(key) !== undefined || key.startsWith("$")) continue;
       // The old branch of a patch may still create the operation: keep the timer until that is known.
@@ -526,6 +525,11 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const command = isPromiseKey(key) ? { ...fired, settles: true } : fired;
     this.#timers.fire(timer, (owner) => this.#own.propose(slot, command, owner));
   }
+}
+
+/** True for the row of a timer, a retry delay or a parked step. */
+function isWaiting(operation: PendingOperation): boolean {
+  return isTimed(operation) || operation.progress?.isParked === true;
 }
 
 /**

@@ -29,8 +29,8 @@ export interface FailedAttempt {
   readonly retryInMs: number;
   /** True if the attempt does not count towards the step's maximum. */
   readonly isUncounted: boolean;
-  /** True if this was the last attempt and the run is paused because of it. @defaultValue false */
-  readonly isExhausted?: boolean | undefined;
+  /** Set if this was the last attempt. */
+  readonly exhausted?: "park" | "pause" | undefined;
 }
 
 /** Maximum number of lines of each kind per period. */
@@ -64,10 +64,11 @@ export class FailureLog {
 
   /** Logs a failed attempt that will be retried. */
   attemptFailed(task: Task, failed: FailedAttempt): void {
-    const { attempt, error, retryInMs, isUncounted, isExhausted } = failed;
-    if (isExhausted === true) {
+    const { attempt, error, retryInMs, isUncounted, exhausted } = failed;
+    if (exhausted !== undefined) {
       const fields = (): object => ({ ...this.#namesOf(task), attempt, err: error });
-      this.#log(this.#steps, "a step exhausted its attempts; its run is paused", fields);
+      const result = exhausted === "park" ? "it is parked" : "its run is paused";
+      this.#log(this.#steps, `a step exhausted its attempts; ${result}`, fields);
       return;
     }
     const what = isUncounted

@@ -68,7 +68,7 @@ export class StepGate {
   ): GateWait | null {
     // The next leader would count an attempt whose start is recorded, so neither a pause nor a drain stops it.
     if (slot.isPaused && !isStartRecorded) return "paused";
-    const retryAt = known?.deadline ?? null;
+    const retryAt = known?.progress?.isParked ? Infinity : (known?.deadline ?? null);
     if (retryAt !== null && retryAt > this.#options.log.machineTimeNow()) return "retryDelay";
     return this.#nodeWait(isStartRecorded);
   }

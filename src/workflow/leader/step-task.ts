@@ -11,7 +11,7 @@
 
 import type { PendingOperation } from "../../machine/effects.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import type { Command, Outcome } from "../../model/commands/command.ts";
+import type { Command, Failure, Outcome } from "../../model/commands/command.ts";
 import type { NotStartedReason } from "../../model/commands/step-messages.ts";
 import { errorOf, failureOf, isGivenUp } from "../../model/failure.ts";
 import { InvariantError } from "../../util/assert.ts";
@@ -40,6 +40,7 @@ import { outliveTerm, reattach, remoteAttempt, workerRecord } from "./long-attem
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import { RemoteAttempt, type RemoteAttemptEnd, type RemoteAttemptOwner } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
+import { isInFailedSaga, parkingOf, whenExhausted } from "./step-parking.ts";
 import { pauseRunOf } from "./step-pause.ts";
 import {
   hasStarted,
@@ -69,7 +70,7 @@ import type { StepPlacement } from "./waiting-steps.ts";
  * - `recordingStart`: the start of the next attempt, or its withdrawal, is on its way to the log.
  * - `running`: an attempt is in flight, here or on another worker.
  * - `pausingRun`: the attempts are exhausted, and the run's pause is on its way to the log.
- * - `retryDelay`: an attempt has failed, and the next one is not due.
+ * - `retryDelay`: an attempt has failed, and the next one is not due, or the step is parked.
  * - `proposed`: the outcome is on its way to the log.
  * - `abandoned`: the term has ended, or the run has ended or was evicted.
  */
@@ -127,6 +128,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   /** Created when the step is stopped. */
   #stop: StepStop | null = null;
   #lost: LostAttempt;
+  /** The error with which the step parks, until the state has it. */
+  #parksWith: Failure | null = null;
 
   constructor(slot: RunSlot, operation: Operation, term: number, owner: TaskOwner) {
     const { work } = operation;
@@ -187,12 +190,12 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     // Most steps have no record in the state.
     const known = this.slot.run.pending(this.operation.key);
     if (this.#start === "lost" && this.attempts === 0) this.#reattach(known);
-    if (this.operation.stoppedBy !== null) this.stop();
+    if (this.operation.stoppedBy !== null || known?.progress?.isParked) this.stop();
     if (this.#state === "ready" && this.#mayStart(known)) this.#startAttempt(known);
   }
 
   stop(): void {
-    if (this.hasEnded) return;
+    if (this.hasEnded || this.#maybeEndParked() || this.operation.stoppedBy === null) return;
     const stop = (this.#stop ??= new StepStop(this, this.#owner));
     const { cancelledBy } = this.operation.scope;
     const attempt = this.#attempt;
@@ -259,7 +262,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   adopt(operation: Operation): void {
     this.operation = operation;
     if (operation.work.type === "step") this.#work = operation.work;
-    if (operation.stoppedBy !== null) this.stop();
+    this.stop();
   }
 
   abandon(reason: Error): void {
@@ -427,6 +430,28 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     return this.#start === "recorded" ? this.attempts : made + 1;
   }
 
+  /** Ends a parked step that was cancelled, or whose saga has failed. Returns true if it does. */
+  #maybeEndParked(): boolean {
+    const { operation } = this;
+    if (operation.stoppedBy === null && !isInFailedSaga(operation)) return false;
+    const record = this.#owner.recordOf(this);
+    const last = this.#parksWith ?? (record?.parking && record.failure);
+    if (!last) return false;
+    const { cancelledBy } = operation.scope;
+    const failed = {
+      attempts: Math.max(this.attempts, record?.attempt ?? 0),
+      cause: errorOf(last),
+    };
+    this.#tookMs = 0;
+    this.#becomeProposed(
+      cancelledBy === null
+        ? failedOutcome(operation, failed, this.#owner)
+        : { type: "failure", failure: failureOf(cancelledBy) },
+      "stop",
+    );
+    return true;
+  }
+
   /** Ends a cancelled step that has been waited for long enough. */
   #stopWaiting(stop: StepStop): void {
     if (this.hasEnded) return;
@@ -478,7 +503,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const { failure, delayMs, lastHeartbeat, isExhausted = false } = end;
     if (lastHeartbeat !== null) this.#heartbeats().keep(lastHeartbeat);
     const retry = { attempt, error: errorOf(failure), failure, delayMs };
-    if (isExhausted) this.#becomePausingRun(retry);
+    if (isExhausted) this.#exhausted(retry);
     else this.#retry(retry);
   }
 
@@ -498,11 +523,19 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const failed = { run: slot.run, attempt, error, failure, elapsedMs: this.#elapsedMs() };
     const decision = this.#retries.decide(this.#work, failed);
     if (decision.type === "fail") this.#fail(error, attempt);
-    else if (decision.type === "pause") this.#becomePausingRun({ ...failed, delayMs: 0 });
+    else if (decision.type === "exhausted") this.#exhausted({ ...failed, delayMs: 0 });
     else this.#retry({ ...failed, ...decision });
   }
 
-  #retry({ attempt, error, failure, delayMs }: Retry, isExhausted = false): void {
+  #exhausted(last: Retry): void {
+    const action = whenExhausted(this, this.#work, this.#owner);
+    if (action === "park") this.#retry(last, action);
+    else if (action === "pause") this.#becomePausingRun(last);
+    else this.#fail(last.error, last.attempt);
+  }
+
+  #retry(last: Retry, exhausted?: "park" | "pause"): void {
+    const { attempt, error, failure, delayMs } = last;
     const owner = this.#owner;
     const hasResult = !isGivenUp(failure);
     if (!hasResult) this.#lost = "latest";
@@ -512,7 +545,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
         : this.#becomeProposed(this.#stop.outcome(this.#lost));
     this.#become("retryDelay");
     const { isAtMostOnce } = this.#work.settings;
-    const report = { attempt, error, retryInMs: delayMs, isExhausted };
+    const report = { attempt, error, retryInMs: delayMs, exhausted };
     if (hasResult)
       owner.failures.attemptFailed(this, {
         ...report,
@@ -520,14 +553,17 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       });
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
     const call = this.operation.facts;
-    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat, call };
+    const parking = exhausted === "park" ? parkingOf(this, this.#work, last) : undefined;
+    this.#parksWith = parking === undefined ? null : failure;
+    const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat, call, parking };
     const ref = { ...refOf(this.slot), key: this.operation.key };
     const isKnown = owner.knownLevel >= LEVELS.uncountedAttempts;
     const uncounted = (isKnown && !isAtMostOnce && isUncounted(failure)) || undefined;
     const command = { ...ref, ...failed, uncounted, tookMs: reportedDuration(this.#tookMs, owner) };
-    this.#store({ type: "StepAttemptFailed", ...command }, (outcome) =>
-      this.proposalSettled(outcome),
-    );
+    this.#store({ type: "StepAttemptFailed", ...command }, (outcome) => {
+      this.#parksWith = null;
+      this.proposalSettled(outcome);
+    });
   }
 
   #fail(cause: unknown, attempts: number): void {
@@ -635,18 +671,19 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#beats?.stop();
     this.#become("pausingRun");
     const paused = (): void => {
-      if (this.#state === "pausingRun") this.#retry(retry, true);
+      if (this.#state === "pausingRun") this.#retry(retry, "pause");
     };
     pauseRunOf(this, this.#owner, { ...retry, paused });
   }
 
-  #becomeProposed(outcome: Outcome): void {
+  #becomeProposed(outcome: Outcome, unparkedBy?: "stop"): void {
     if (this.#state === "abandoned") return;
     this.#become("proposed");
     this.#beats?.stop();
     if (this.placement !== null || this.isOnTrial) this.#owner.gate.leave(this);
     if (this.#stop !== null) this.#stop.ended(outcome, this.#lost);
-    else if (outcome.type === "failure") reportFailure(this, this.#owner, outcome);
+    else if (outcome.type === "failure" && !(unparkedBy && this.operation.scope.cancelledBy))
+      reportFailure(this, this.#owner, outcome);
     const { run, runId } = this.slot;
     const { key } = this.operation;
     const tookMs = this.#tookMs === 0 ? undefined : reportedDuration(this.#tookMs, this.#owner);
@@ -658,7 +695,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     // No spread, because this runs for every step.
     const { workflowId } = run;
     this.#owner.propose(
-      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs, call },
+      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs, call, unparkedBy },
       this,
       this,
     );

@@ -274,7 +274,7 @@ export class AssignedAttempt implements AttemptOwner {
     return this.#heartbeats;
   }
 
-  /** Decides whether an error leads to a retry, a pause or a failure. */
+  /** Decides whether an error leads to a retry, a wait for an operator or a failure. */
   #decide(operation: Operation, { run, work }: Started, error: unknown): ReportedEnd {
     const { attempt } = this.assignment;
     const failure = failureOf(error, this.#options.dependencies.redactErrors);
@@ -283,7 +283,7 @@ export class AssignedAttempt implements AttemptOwner {
     const decision = retries.decide(work, { run, attempt, error, failure, elapsedMs });
     if (decision.type === "fail") return this.#failed(operation, error);
     const lastHeartbeat = this.#heartbeats?.takeUnwritten() ?? null;
-    return decision.type === "pause"
+    return decision.type === "exhausted"
       ? { type: "retry", failure, delayMs: 0, lastHeartbeat, isExhausted: true }
       : { type: "retry", failure, delayMs: decision.delayMs, lastHeartbeat };
   }

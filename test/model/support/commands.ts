@@ -272,7 +272,15 @@ const sentCall = fc.oneof(
 export const command: fc.Arbitrary<Command> = fc.oneof(
   start,
   fc.record<Checkpoint>(
-    { type: fc.constant("Checkpoint" as const), ...ref, key, outcome, tookMs, calledAtMs: tookMs },
+    {
+      type: fc.constant("Checkpoint" as const),
+      ...ref,
+      key,
+      outcome,
+      tookMs,
+      calledAtMs: tookMs,
+      unparkedBy: fc.constantFrom("operator" as const, "stop" as const),
+    },
     { requiredKeys: ["type", "workflowId", "runId", "key", "outcome"] },
   ),
   fc.record<StepAttemptStarted>(
@@ -302,6 +310,14 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       retryDelayMs: anyNumber,
       lastHeartbeat: somePayload,
       tookMs,
+      parking: fc.record(
+        {
+          idempotencyKey: key,
+          refusesValue: fc.constant(true),
+          isOutcomeUnknown: fc.constant(true),
+        },
+        { requiredKeys: ["idempotencyKey"] },
+      ),
     },
     {
       requiredKeys: ["type", "workflowId", "runId", "key", "attempt", "failure", "retryDelayMs"],
@@ -374,9 +390,15 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     { requiredKeys: [...REASONED] },
   ),
   fc.record<Resume>(
-    { type: fc.constant("Resume" as const), ...reasoned, onlySteps: fc.constant(true) },
+    {
+      type: fc.constant("Resume" as const),
+      ...reasoned,
+      onlySteps: fc.constant(true),
+      stepKey: key,
+    },
     { requiredKeys: [...REASONED] },
   ),
+  promiseSettled.map((settled) => ({ ...settled, type: "StepSettled" as const })),
   fc.record<RunParked>({ type: fc.constant("RunParked" as const), ...ref, seq: anyNumber }),
   fc.record<RunComplete>(
     {

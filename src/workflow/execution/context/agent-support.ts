@@ -32,9 +32,13 @@ export class AgentSupport {
     return this.#executor.call.rules;
   }
 
-  /** Returns the options of a step with the workflow's defaults for `semantics` and `retry`, which an agent refines. */
-  withDefaults(options: StepOptions): StepOptions {
-    const { semantics, retry } = this.#executor.steps.withDefaults(options);
+  /** Returns the options of a step with the workflow's defaults for `semantics` and `retry`, which an agent refines. `inheritedPark` replaces their "park". */
+  withDefaults(options: StepOptions, inheritedPark?: "fail"): StepOptions {
+    const { semantics, retry: merged } = this.#executor.steps.withDefaults(options);
+    // It must not pass for the step's own option.
+    const isInherited =
+      merged?.whenExhausted === "park" && options.retry?.whenExhausted === undefined;
+    const retry = isInherited ? { ...merged, whenExhausted: inheritedPark } : merged;
     if (semantics !== "atMostOnce") return { ...options, retry };
     // Under earlier rules such a call was refused, so the history has no step for it.
     return this.rules.guardsAgentTools ? { ...options, semantics } : options;

@@ -5,6 +5,7 @@
  * Invariants: no compensation runs while a step of the saga is in progress, and no step starts once the saga is being undone. A nested
  * saga undoes itself first; if it has completed, it is undone with the outer one.
  */
+
 import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { SagaStepOptions } from "../../../api/saga.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
@@ -15,6 +16,7 @@ import { SagaCleanUp } from "../clean-up.ts";
 import type { StepWork } from "../operation.ts";
 import { suppressUnhandled } from "../promise-listeners.ts";
 import { countedAs, handlersAround, type Scope } from "../scope.ts";
+import { refusePark } from "../step-options.ts";
 import { notedForAgents } from "./agent-support.ts";
 import { runScope } from "./scope-and-map.ts";
 import { assertFunction, ScopeOperations } from "./scope-operations.ts";
@@ -88,6 +90,11 @@ export class SagaRun {
     args: [fn: StepFn<void>, options: StepOptions | undefined, undoes?: string],
   ): void {
     const [fn, options, undoes = UNDOES_UNNAMED] = args;
+    refusePark(
+      options,
+      "saga.addCompensation: options",
+      "for a compensation, which is owed if it fails",
+    );
     const work = calls.executor.steps.work("saga.addCompensation", fn, options);
     this.#record({ name, work: { ...work, undoes } });
   }
