@@ -1,6 +1,7 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `discard`, `dismiss`, `delete`, `fork` and `rerun`. */
 import type { ForkRunRequest, RunAnswer, StartedAnswer } from "../http/answers.ts";
 import type { ForkPreviewAnswer } from "../view/fork-preview.ts";
+import { debtText } from "../view/status.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
 import { repairCause } from "./causes.ts";
@@ -72,17 +73,18 @@ export async function change(
   const { run, reason, children, node, step, json, quiet } = flags;
   const body = { reason, children, node };
   await forEach(workflowIds, flags, async (client, workflowId) => {
-    if (what === "dismiss") await checkFailed(client, workflowId, run);
-    const isOfRun = what === "retry" && (node ?? step) === undefined && !json && !quiet;
-    const before = isOfRun
-      ? await client.request<RunAnswer>(runPath(workflowId), { query: { run } })
-      : null;
+    const isRetry = what === "retry" && (node ?? step) === undefined && !json && !quiet;
+    const before =
+      isRetry || what === "dismiss"
+        ? await client.request<RunAnswer>(runPath(workflowId), { query: { run } })
+        : null;
+    if (before !== null && what === "dismiss") checkFailed(before);
     const path = runPath(workflowId, ...(step === undefined ? [] : ["steps", step]), what);
     await client.request(path, { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (quiet) writeIds([workflowId], false);
-    else
-      writeLines([`${oneLine(workflowId)}  ${before === null ? DONE[what] : retryText(before)}`]);
+    else if (before === null) writeLines([`${oneLine(workflowId)}  ${DONE[what]}`]);
+    else writeLines([oneLine(`${workflowId}  ${(isRetry ? retryText : dismissalText)(before)}`)]);
   });
 }
 
@@ -115,11 +117,13 @@ function retryText(run: RunAnswer): string {
   return isStuck ? DONE.retry : "nothing to retry";
 }
 
+function dismissalText(run: RunAnswer): string {
+  const debt = debtText(run);
+  return debt === "" ? DONE.dismiss : `${DONE.dismiss}. ${debt} That is given up.`;
+}
+
 /** @throws {CommandError} for a run that has ended in a way that a dismissal does not change. */
-async function checkFailed(client: ApiClient, id: string, run: string | undefined): Promise<void> {
-  const { status, needsLook, dismissal } = await client.request<RunAnswer>(runPath(id), {
-    query: { run },
-  });
+function checkFailed({ workflowId: id, status, needsLook, dismissal }: RunAnswer): void {
   if (status === "failed" || status === "running" || needsLook !== null || dismissal) return;
   const message = `Expected a failed run of ${JSON.stringify(id)} to dismiss, found one that is ${status}`;
   throw new CommandError(message, EXIT.refused);

@@ -233,7 +233,9 @@ function maskHeaders(value: unknown): boolean {
   let isFound = false;
   for (const key of keys) {
     const part: unknown = isMap ? value.get(key) : read(value, key as string);
-    const isHeader = !Object.is(masked(key, part), part);
+    // In a list, as in Node's `rawHeaders`, a value follows its name.
+    const name = isArray(value) ? value[Number(key) - 1] : key;
+    const isHeader = !Object.is(masked(name, part), part);
     if (isHeader && isMap) value.set(key, REDACTED);
     else if (isHeader) Reflect.set(value, key as string, REDACTED);
     if (isHeader || maskHeaders(part)) isFound = true;

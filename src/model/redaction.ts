@@ -30,6 +30,8 @@ const CREDENTIALS = [
   /(:\/\/(?:[^\s/:@]*:)?)[^\s/]+(?=@)/g,
   /([?&][\w.-]{0,40}(?:key|token|secret|password|signature|sig|auth|credential)=)[^\s&"']+/gi,
   /\b((?:Bearer|Basic) )(?![A-Za-z][a-z]*(?![\w~+/=-]))[\w.~+/=-]{8,}/g,
+  // The arguments of a query, as Prisma and GraphQL clients quote them.
+  /((?:password|secret|api_?key|(?:access|refresh|auth)_?token)\\?["']?: ?\\?["'])[^"'\n]+/gi,
 ];
 
 /** Returns a copy of a thrown value that is safe to log. Raftwork's own errors keep their fields. Never throws. */

@@ -75,6 +75,17 @@ export const DEBTS = {
   messages: "has unhandled messages",
 } as const;
 
+type Debtor = Pick<RunSummary, "workflowId" | "owes">;
+
+/** Says what a run owes, or a child that is dismissed with it; "" if nothing. */
+export function debtText(
+  run: Debtor & { readonly failedBecauseOf: Debtor | null; readonly children: readonly Debtor[] },
+): string {
+  const owing = [run, run.failedBecauseOf, ...run.children].find((one) => one?.owes !== undefined);
+  if (owing?.owes === undefined) return "";
+  return `${owing === run ? "This run" : `Its child ${owing.workflowId}`} ${DEBTS[owing.owes]}.`;
+}
+
 const STEP_WAITS: Readonly<Record<StepWait, string>> = {
   queue: "its queue has no capacity",
   worker: "no node has capacity",

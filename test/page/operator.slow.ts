@@ -181,6 +181,10 @@ test("the command names debts, and dismisses them only when told to", async () =
       "To dismiss those too, and give up what they owe, add --include-owing.\n",
   );
   expect(await shell.run(`${dismiss} --include-owing`)).toBe("Dismissed 1 run\n");
+  await served.runtime.runWorkflow(trip, "owes", { workflowId: "again" }).catch(() => {});
+  expect(await shell.run("raftwork dismiss again")).toBe(
+    "again  dismissed. This run owes a compensation. That is given up.\n",
+  );
 });
 
 test("the command cuts long lists, and says when there is nothing to list", async () => {

@@ -41,6 +41,8 @@ class HttpError extends Error {
   };
   response = { data: { reason: BODY } };
   responseBody = BODY;
+  rawHeaders = ["Accept", "text/plain", "Authorization", TOKEN];
+  pairs = [["cookie", TOKEN]];
   original = Object.assign(new Error("inner"), { headers: { "X-API-Key": TOKEN } });
 }
 
@@ -222,6 +224,9 @@ describe("a redacted error", () => {
     ["https://ghp_s3cret@git.test/a.git", "https://[redacted]@git.test/a.git"],
     ["GET /v1?page=2&api_key=s3cret&x=1", "GET /v1?page=2&api_key=[redacted]&x=1"],
     ['"Bearer sk_live_s3cret" is invalid', '"Bearer [redacted]" is invalid'],
+    ['data: { password: "s3cret", name: 1 }', 'data: { password: "[redacted]", name: 1 }'],
+    ['in {"variables":{"apiKey":"s3cret"}}', 'in {"variables":{"apiKey":"[redacted]"}}'],
+    ['Unexpected token: "}"', 'Unexpected token: "}"'],
     ["Bearer authentication is required.", "Bearer authentication is required."],
     ["http://mail.test:8025/users/ada@mail.test", "http://mail.test:8025/users/ada@mail.test"],
     ["at file:///app/node_modules/@scope/a.js:1:2", "at file:///app/node_modules/@scope/a.js:1:2"],

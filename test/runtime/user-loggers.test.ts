@@ -30,24 +30,28 @@ async function runWith(options: RuntimeOptions): Promise<void> {
   );
 }
 
-test("winston gets messages, fields and errors", async () => {
-  const lines: string[] = [];
-  const transports = [new winston.transports.Stream({ stream: streamTo(lines) })];
-  await runWith({ logger: winston.createLogger({ transports }) });
-  const entries = lines.map((line) => JSON.parse(line));
-  const of = { workflowId: "p", runNumber: 1 };
-  expect(entries.filter(({ workflowId }) => workflowId === "p")).toMatchObject([
-    { ...of, level: "info", message: "100%done", share: 1 },
-    {
-      ...of,
-      level: "warn",
-      message: "a step failed and will not be retried",
-      err: { type: "TypeError", message: "declined", code: "E_CARD" },
-    },
-    { ...of, level: "error", message: "a run failed", err: { code: "ERR_STEP_FAILED" } },
-  ]);
-  expect(lines.join("")).not.toContain("private");
-});
+test.each(["createLogger", "default"])(
+  "winston gets messages, fields and errors (%s)",
+  async (how) => {
+    const lines: string[] = [];
+    const transports = [new winston.transports.Stream({ stream: streamTo(lines) })];
+    if (how === "default") winston.configure({ transports, format: winston.format.json() });
+    await runWith({ logger: how === "default" ? winston : winston.createLogger({ transports }) });
+    const entries = lines.map((line) => JSON.parse(line));
+    const of = { workflowId: "p", runNumber: 1 };
+    expect(entries.filter(({ workflowId }) => workflowId === "p")).toMatchObject([
+      { ...of, level: "info", message: "100%done", share: 1 },
+      {
+        ...of,
+        level: "warn",
+        message: "a step failed and will not be retried",
+        err: { type: "TypeError", message: "declined", code: "E_CARD" },
+      },
+      { ...of, level: "error", message: "a run failed", err: { code: "ERR_STEP_FAILED" } },
+    ]);
+    expect(lines.join("")).not.toContain("private");
+  },
+);
 
 test("a workflow that calls winston in winston's way keeps working", async () => {
   const lines: string[] = [];

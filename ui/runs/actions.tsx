@@ -3,7 +3,7 @@
 import { useSignal } from "@preact/signals";
 import type { RunAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { DEBTS } from "../../src/view/status.ts";
+import { debtText } from "../../src/view/status.ts";
 import { navigate } from "../app/address.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
@@ -220,16 +220,11 @@ function DeleteDialog({ run: current, onClose }: Omit<ActionDialogProps, "dialog
 
 /** Warns that what the run owes is given up, or what the children owe that go with it. */
 function Debt({ run }: { readonly run: RunAnswer }) {
-  const owing = [run, run.failedBecauseOf, ...run.children].find((one) => one?.owes !== undefined);
-  return (
-    owing?.owes && (
-      <p>
-        <b>
-          {owing === run ? "This run" : `Its child ${owing.workflowId}`} {DEBTS[owing.owes]}.
-        </b>{" "}
-        What a run owes is given up when it is dismissed or deleted.
-      </p>
-    )
+  const text = debtText(run);
+  return text === "" ? null : (
+    <p>
+      <b>{text}</b> What a run owes is given up when it is dismissed or deleted.
+    </p>
   );
 }
 

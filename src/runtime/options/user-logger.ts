@@ -27,14 +27,15 @@ export function adaptLogger(logger: Logger | TextLogger, level: LogLevel): Logge
     });
   }
   const { transports, log, addSerializers, serializers } = logger as Partial<Winston & Bunyan>;
-  if (Array.isArray(transports) && typeof log === "function") return wrapLogger(logger, toWinston);
+  // The module of winston is its default logger, and its `transports` are no array.
+  if (transports !== undefined && typeof log === "function") return wrapLogger(logger, toWinston);
   // Without a serializer, bunyan writes an error as {}.
   const isBunyan = typeof addSerializers === "function" && serializers?.err === undefined;
   return isBunyan ? logger.child({ serializers: { err: serializeError } }) : logger;
 }
 
 interface Winston {
-  readonly transports: readonly unknown[];
+  readonly transports: unknown;
   readonly log: (entry: object) => void;
 }
 
