@@ -250,8 +250,10 @@ export interface UnhandledMessage {
   readonly index: number;
   /** When the run accepted it, in ms since 1970. */
   readonly time: number;
-  /** True if a repetition with the same id counts as a duplicate, because the message has started the run. */
+  /** True if a repetition with the same id counts as a duplicate, because the message has started the run or may be handled. */
   readonly needsNewId: boolean;
+  /** Present if its work may or may not have started. Look for its effect before you send it again. */
+  readonly mayBeHandled?: true | undefined;
 }
 
 /** One event in the history of a run. */

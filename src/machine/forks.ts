@@ -80,7 +80,8 @@ export function startFork(
   supersede(newest, changes);
   const { run, owed } = new Fork(command, source, changes).createRun(head);
   // A copy under another id does not take the ids of the messages, so their senders may still repeat them.
-  const unhandled = run.workflowId === source.workflowId ? undefined : source.unhandled;
+  const unhandled =
+    run.workflowId === source.workflowId ? droppedOf(source, command) : source.unhandled;
   if (owed.length === 0) {
     indexOwing(source, source, false, changes);
     const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;
@@ -95,6 +96,17 @@ export function startFork(
   noteFork({ ...source, owed, leftParked: undefined, unhandled }, run, changes);
   if (debtOf(source) !== null) changes.effects.push({ type: "debtChanged", runs: [source] });
   return run;
+}
+
+/** Returns the messages that a run owes and its fork does not get, as in a rerun. */
+function droppedOf({ unhandled }: RunView, { start, kept }: RunFork): number[] | undefined {
+  if (!rulesOf(start.rules).recordsDueVerdicts) return undefined;
+  const dropped = unhandled?.filter(
+    (seq) =>
+      seq > start.forkedFrom.copiedThrough &&
+      !kept.some(({ from, through }) => from <= seq && seq <= through),
+  );
+  return dropped?.length ? dropped : undefined;
 }
 
 /** True if all events to copy exist. The last event of an ended run cannot be copied. */

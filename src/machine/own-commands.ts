@@ -211,7 +211,13 @@ function endByFunction(
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
   const { unhandled = [] } = command.type === "RunFail" ? command : {};
   const unseen = { from: command.consumedThrough + 1, through: run.lastSeq };
-  const mayOwe = status === "failed" && (unhandled.length > 0 || unseen.from <= unseen.through);
+  // The leader fails a run whose history is full without asking its function.
+  const isVerdict =
+    run.is("hasMessages") &&
+    command.type === "RunFail" &&
+    command.failure.code !== "ERR_HISTORY_LIMIT";
+  const mayOwe =
+    status === "failed" && (isVerdict || unhandled.length > 0 || unseen.from <= unseen.through);
   const reports = mayOwe && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
   if (unhandled.length > 0 && !reports) {
     for (const { command: sent } of carriedEvents(run, { ...command, kept: unhandled }, changes))

@@ -79,6 +79,7 @@ import { forgetRequest, putRequest, REQUEST_KINDS, requestResult } from "./reque
 import { copyOf, endedKey } from "./run-events.ts";
 import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { forgetStreams, type RowsLeft, rowsOfOneRetire } from "./streams.ts";
+import { indexDueVerdict } from "./unhandled.ts";
 
 /** A scan to run, in ascending key order. */
 interface RetentionScan {
@@ -486,6 +487,7 @@ function forget(
   changes.runs.index?.change(record, -1);
   if (record.dismissedAt !== undefined) changes.remove(dismissalKey(run));
   indexOwing(run, record, false, changes);
+  indexDueVerdict(run, record, false, changes);
   changes.remove(endedKey(run, record));
   const { workflowId, runNumber } = run;
   const { startedAt, flags } = record;

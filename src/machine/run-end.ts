@@ -22,6 +22,7 @@ import {
   removeRows,
   runningRecord,
 } from "./run-events.ts";
+import { indexDueVerdict } from "./unhandled.ts";
 
 /** Maximum number of events of a packed history. */
 const PACKED_EVENTS_MAX = 64;
@@ -66,6 +67,7 @@ export function endRun(
   changes.remove(statusKey(run, { status: "running", startedAt }));
   changes.put(statusKey(run, { status, startedAt }), NO_VALUE);
   changes.put(endedKey(run, record), NO_VALUE);
+  if (run.is("hasMessages")) indexDueVerdict(run, record, true, changes);
   changes.runs.index?.change(runningRecord(run, runId), -1);
   changes.runs.index?.change(record, 1);
   changes.runs.remove(run);

@@ -3,6 +3,7 @@
  *
  * Invariants: the seqs of a run are contiguous from 0, and each record stores the size of the history up to and including itself.
  */
+import { rulesOf } from "../model/base/replay-rules.ts";
 import {
   type Command,
   decodeCommand,
@@ -74,7 +75,20 @@ export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges
   const tail = run.tail ?? newTail(run, changes);
   tail.push(entry.record);
   const { machineTime } = changes;
-  return { seq, machineTime, historyBytes: run.historyBytes, command: entry.command };
+  const { command } = entry;
+  if (command.type === "Signal" || command.type === "Update") noteMessage(run, changes);
+  return { seq, machineTime, historyBytes: run.historyBytes, command };
+}
+
+/** Runs whose rules do not record that they have messages. It saves reading their starts again. */
+const olderRuns = new WeakSet<MachineRun>();
+
+function noteMessage(run: MachineRun, changes: BatchChanges): void {
+  if (run.is("hasMessages") || olderRuns.has(run)) return;
+  if (rulesOf(activeStart(run, changes).rules).recordsDueVerdicts) {
+    run.setFlag("hasMessages");
+    putRunRecord(run, changes);
+  } else olderRuns.add(run);
 }
 
 /** Reads the first event of an active run. */

@@ -353,6 +353,7 @@ export function continueAsNew(
   const carried = carriedEvents(run, command, changes);
   const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
   const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
+  if (command.owed !== undefined) run.owed = [...new Set([...(run.owed ?? []), ...command.owed])];
   endRun(run, entry, "continuedAsNew", changes);
   const head = readHead(changes, workflowId);
   // Older members would write another head, and none runs beside rules 2.

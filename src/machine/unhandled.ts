@@ -1,68 +1,90 @@
 /**
- * Unhandled messages: a signal or update that a run has accepted is handled, or its id is free again when the run has ended. A run that
- * failed or timed out also owes those messages (owed.ts) until it is forked under its id, or dismissed.
+ * The verdict on the signals and updates of a run that was cut short. One that is not handled gets its id back. A run that failed or timed
+ * out also owes those messages (owed.ts) until it is forked under its id, or dismissed. Any run owes those whose work may or may not have
+ * started, and they keep their ids.
  *
- * Only the function knows what it has handled. A RunFail names the rest. After any other end the leader replays the run and proposes a
- * RunUnhandled (workflow/calls/unhandled-calls.ts).
+ * Only the function knows what it has handled. A RunFail names the rest. After any other end, the leader proposes a RunUnhandled
+ * (workflow/calls/unhandled-calls.ts), and the run is in the index `verdict/` until that is applied. The first verdict stays.
  *
  * Invariant: the message that started a run keeps its id once the function was called. Otherwise its repetition would do that work again.
  */
 import { type HistoryLimits, historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
 import { firstMessage } from "../model/commands/call-commands.ts";
-import type { RunUnhandled, UpdateCompleted } from "../model/commands/command.ts";
+import type { RunUnhandled, SeqRange, UpdateCompleted } from "../model/commands/command.ts";
 import {
   decodeRequestRecord,
   encodeRequestRecord,
   encodeRunRecord,
   isOpenFailure,
   RUN_FLAGS,
+  type RunRecord,
 } from "../model/run-record.ts";
-import { requestKey, runKey } from "../model/state/state-keys.ts";
+import {
+  type RunName,
+  requestKey,
+  runKey,
+  statusKey,
+  verdictKey,
+} from "../model/state/state-keys.ts";
 import { readValue } from "../model/state/state-rows.ts";
 import type { MachineRun } from "./active-runs.ts";
-import { APPLIED, type BatchChanges, REPEATED } from "./batch-changes.ts";
+import { APPLIED, type BatchChanges, NO_VALUE, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { indexOwing } from "./owed.ts";
 import type { RequestRef } from "./requests.ts";
 import { activeStart, copyOf, putRunRecord } from "./run-events.ts";
 import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 
-/** True if a run was cut short, and may still hold the ids of messages that it has not handled. */
-export function mayHoldUnhandled({ status, flags, cancelRequested, firstSeq }: RunView): boolean {
-  if (status === "running" || status === "continuedAsNew" || firstSeq > 0) return false;
+type Ended = Pick<RunRecord, "status" | "flags" | "cancelRequested" | "startedAt">;
+
+function lacksVerdict({ status, flags, cancelRequested }: Ended): boolean {
+  if (status === "running" || status === "continuedAsNew") return false;
   return (flags & RUN_FLAGS.freedIds) === 0 && (status !== "completed" || cancelRequested);
 }
 
-/** Frees the ids of the unhandled messages of an ended run, once. */
+/** True if a run was cut short, and may still hold the ids of messages that it has not handled. */
+export function mayHoldUnhandled(run: RunView): boolean {
+  return run.firstSeq === 0 && lacksVerdict(run);
+}
+
+/** Adds an ended run to the index of due verdicts, or removes it. Does nothing if it needs no verdict. */
+export function indexDueVerdict(
+  run: RunName,
+  record: Ended,
+  isDue: boolean,
+  changes: BatchChanges,
+): void {
+  if ((record.flags & RUN_FLAGS.hasMessages) === 0 || !lacksVerdict(record)) return;
+  const key = verdictKey(statusKey(run, record));
+  if (isDue) changes.put(key, NO_VALUE);
+  else changes.remove(key);
+}
+
+/** Stores the verdict on the messages of an ended run, once. */
 export function applyUnhandled(
-  { workflowId, runNumber, runId, unhandled: ranges }: Omit<RunUnhandled, "type">,
+  { workflowId, runNumber, runId, unhandled: ranges, unknown = [] }: Omit<RunUnhandled, "type">,
   changes: BatchChanges,
 ): CommandResult {
   const run = findRun(changes, workflowId, runNumber);
   if (!run || Buffer.compare(run.runId, runId) !== 0 || !mayHoldUnhandled(run)) return REPEATED;
-  const recordOf = recordsOf(run, changes);
-  const start = copyOf(recordOf(0)).command;
+  indexDueVerdict(run, run, false, changes);
+  const start = copyOf(recordsOf(run, changes)(0)).command;
   const keepsFirst =
     start.type === "RunStart" && firstMessage(start) && !ranges.some(({ from }) => from === 0);
-  const seqs: number[] = [];
-  let seq = 0;
-  for (const { from, through } of ranges.toSorted((one, other) => one.from - other.from)) {
-    for (seq = Math.max(seq, from); seq <= through && seq < run.historyLength; seq += 1) {
-      const { command } = copyOf(recordOf(seq));
-      if (command.type !== "Signal" && command.type !== "Update") continue;
-      seqs.push(seq);
-      if (seq > 1 || !keepsFirst)
-        freeId(run, { workflowId, requestId: command.requestId }, changes);
-    }
-  }
+  const unhandled = messagesIn(run, ranges, changes);
+  for (const [seq, requestId] of unhandled)
+    if (seq > 1 || !keepsFirst) freeId(run, { workflowId, requestId }, changes);
+  const unknownSeqs = [...messagesIn(run, unknown, changes).keys()];
+  const hasFailed = run.status === "failed" || run.status === "timedOut";
+  const owed = new Set([...(hasFailed ? unhandled.keys() : []), ...unknownSeqs]);
   const isOpen = run.forkedTo?.workflowId !== workflowId && run.dismissedAt === undefined;
-  const isOwed =
-    seqs.length > 0 && isOpen && (run.status === "failed" || run.status === "timedOut");
+  const isOwed = owed.size > 0 && isOpen;
   const record = {
     ...run,
     flags: run.flags | RUN_FLAGS.freedIds,
-    unhandled: isOwed ? seqs : undefined,
+    unhandled: isOwed ? [...owed].sort((one, other) => one - other) : undefined,
+    unknownMessages: unknownSeqs.length > 0 ? unknownSeqs : undefined,
   };
   changes.putReadable(runKey(run), encodeRunRecord(record));
   const countsAsFailed =
@@ -70,6 +92,25 @@ export function applyUnhandled(
   if (isOwed && !countsAsFailed) indexOwing(run, record, true, changes);
   if (isOwed) changes.effects.push({ type: "debtChanged", runs: [{ workflowId, runNumber }] });
   return APPLIED;
+}
+
+/** Returns the request ids of the signals and updates in these ranges, by ascending seq. */
+function messagesIn(
+  run: RunView,
+  ranges: readonly SeqRange[],
+  changes: BatchChanges,
+): Map<number, Uint8Array> {
+  const recordOf = recordsOf(run, changes);
+  const messages = new Map<number, Uint8Array>();
+  let seq = 0;
+  for (const { from, through } of ranges.toSorted((one, other) => one.from - other.from)) {
+    for (seq = Math.max(seq, from); seq <= through && seq < run.historyLength; seq += 1) {
+      const { command } = copyOf(recordOf(seq));
+      if (command.type === "Signal" || command.type === "Update")
+        messages.set(seq, command.requestId);
+    }
+  }
+  return messages;
 }
 
 /** Turns the acceptance into a rejection, which is not final. A caller that waits for the result learns that the run has ended. */

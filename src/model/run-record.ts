@@ -69,8 +69,10 @@ export interface RunRecord {
   readonly startedSteps?: readonly string[] | undefined;
   /** Keys of the compensations that it owes (machine/owed.ts); never empty. @defaultValue none */
   readonly owed?: readonly string[] | undefined;
-  /** Seqs of the messages that it owes, because it failed or timed out without handling them; never empty. @defaultValue none */
+  /** Seqs of the messages that it owes (machine/unhandled.ts); never empty. @defaultValue none */
   readonly unhandled?: readonly number[] | undefined;
+  /** Seqs of the messages whose work may or may not have started; never empty. @defaultValue none */
+  readonly unknownMessages?: readonly number[] | undefined;
   /** Keys of the parked steps that it has given up (machine/parked.ts); never empty. @defaultValue none */
   readonly leftParked?: readonly string[] | undefined;
 }
@@ -168,6 +170,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     startedSteps: record.startedSteps === undefined ? null : [...record.startedSteps],
     owed: record.owed === undefined ? null : [...record.owed],
     unhandled: record.unhandled === undefined ? null : [...record.unhandled],
+    unknownMessages: record.unknownMessages === undefined ? null : [...record.unknownMessages],
     leftParked: record.leftParked === undefined ? null : [...record.leftParked],
   }).finish(UNTIL_SAVED);
 }
@@ -197,6 +200,13 @@ export function decodeRunRecord(encoded: Uint8Array): RunRecord {
     ...(wire.forkedTo ? { forkedTo: forkedToFromWire(wire.forkedTo) } : null),
     ...(dismissedAt === null ? null : { dismissedAt }),
     ...(wire.startedSteps.length > 0 ? { startedSteps: wire.startedSteps } : null),
+    ...(wire.unknownMessages.length > 0
+      ? {
+          unknownMessages: wire.unknownMessages.map((seq) =>
+            uint64(seq, "RunRecord.unknownMessages"),
+          ),
+        }
+      : null),
     ...(wire.leftParked.length > 0 ? { leftParked: wire.leftParked } : null),
     ...(wire.owed.length > 0 ? { owed: wire.owed } : null),
     ...(wire.unhandled.length > 0
@@ -547,10 +557,12 @@ export const RUN_FLAGS = {
   hasFailureHandler: 512,
   /** A call is deleting it with other runs. A fork of it would do the work of its children again. */
   deleting: 1024,
-  /** It has ended, and the ids of its unhandled messages have been freed. */
+  /** It has ended, and has the verdict on its messages. */
   freedIds: 2048,
   /** It has refused a message, because its history is full. */
   full: 4096,
+  /** It has received a signal or an update. Only in runs with the rule `recordsDueVerdicts`. */
+  hasMessages: 8192,
 } as const;
 
 /** The name of a flag. */

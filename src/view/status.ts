@@ -227,7 +227,10 @@ export function owedTexts(
   const all = run.unhandledMessages ?? [];
   const shown = all
     .slice(0, OWED_SHOWN_MAX)
-    .map((one) => `${one.kind} ${one.name} (event ${one.index}${one.needsNewId ? NEW_ID : ""})`);
+    .map(({ kind, name: of, index, needsNewId, mayBeHandled }) => {
+      const notes = `${mayBeHandled ? ", may have had its effect" : ""}${needsNewId ? NEW_ID : ""}`;
+      return `${kind} ${of} (event ${index}${notes})`;
+    });
   if (all.length > shown.length) shown.push(`and ${all.length - shown.length} more`);
   const advice = `Handle them with: raftwork fork ${name}. Or send them again, then: raftwork dismiss ${name}`;
   return all.length === 0 ? lines : [...lines, `Has not handled: ${shown.join(", ")}. ${advice}`];

@@ -524,6 +524,7 @@ export class WorkflowGroup {
         this.#logHold();
         this.#engine.leads(term, this.hold !== null);
         this.#backgroundJobs.leads(term);
+        this.calls.verdicts.leads();
         for (const used of this.workflowsInUse()) this.#loadOlderGraphs(used);
       },
       lostLeadership: () => {
@@ -550,6 +551,7 @@ export class WorkflowGroup {
     const { listener, logger } = this.#options;
     const internal: InternalListener = {
       endedEarly: (run, progress) => this.calls.queries.emitLastGraphEvents(run, progress),
+      endedOnLeader: (ended, slot) => this.calls.verdicts.runEnded(ended, slot),
       clusterReleased: (heldSince) => {
         logger.info({}, "cluster released");
         listener.released?.();
@@ -600,5 +602,5 @@ function noClient(): never {
 /** Events that are handled inside the group only. */
 type InternalListener = Pick<
   EngineListener,
-  "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly" | "clusterReleased"
+  "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly" | "endedOnLeader" | "clusterReleased"
 >;

@@ -64,10 +64,16 @@ export const LEVELS = {
   /** `Retire.kept`, which gives a run the raised retention of its workflow. */
   raisedRetention: 5,
 
+  /** Replay rules 4. */
+  rules4: 6,
   /** `StepAttemptFailed.uncounted`, which apply adds up in the step's row. */
   uncountedAttempts: 6,
   /** An orderly stop records its attempts as failed. An older leader would not know that their outcome is unknown. */
   givenUpAttempts: 6,
   /** `StepAttemptFailed.parking`, StepSettled and `Resume.stepKey`. Until then, a step that would park pauses its run. */
   parkedSteps: 6,
+  /** `RunUnhandled.unknown`, for which a run needs attention. */
+  unknownMessages: 6,
+  /** `RunContinueAsNew.owed`, for which a run needs attention. */
+  leftSagas: 6,
 } as const;

@@ -88,13 +88,18 @@ const RULE_VERSIONS = {
   defersHeldRetries: 3,
   /** A graph node whose result is invalid or cannot be stored is still compensated, because it has had its effect. */
   undoesRefusedResults: 3,
+
+  /** A run that is cut short records that a verdict on its messages is due, so that no restart loses it. A fork leaves owed those that it drops. */
+  recordsDueVerdicts: 4,
+  /** A run that continues as new undoes its open sagas first, as a run that returns does. Their effects would stand. */
+  undoesSagasOnContinue: 4,
 } as const;
 
 /** The rules of one version, by name. */
 export type ReplayRules = { readonly [Name in keyof typeof RULE_VERSIONS]: boolean };
 
 /** The command level from which all members support each version. */
-const VERSION_LEVELS = [LEVELS.first, LEVELS.rules1, LEVELS.rules2, LEVELS.rules3];
+const VERSION_LEVELS = [LEVELS.first, LEVELS.rules1, LEVELS.rules2, LEVELS.rules3, LEVELS.rules4];
 
 /** The newest version of the rules. */
 export const REPLAY_RULES: number = VERSION_LEVELS.length - 1;

@@ -109,6 +109,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [7, 4],
     ]),
   ],
+  // RunContinueAsNew: owed.
+  [22, new Map([[6, LEVELS.leftSagas]])],
   // Retire: held, kept.
   [
     23,
@@ -166,6 +168,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // RunDismiss: only_handler.
   [43, new Map([[6, LEVELS.droppedHandlers]])],
+  // RunUnhandled: unknown.
+  [44, new Map([[5, LEVELS.unknownMessages]])],
 ]);
 
 /** The levels that a node supports: those of this version, unless a test simulates another. */

@@ -85,13 +85,17 @@ export interface RunDismiss extends EndedRunCall {
   readonly onlyHandler?: boolean | undefined;
 }
 
-/** Names the messages that an ended run has not handled. The leader finds them by replaying the run. */
+/** The leader's verdict on the messages of an ended run. Those that it does not name count as handled. */
 export interface RunUnhandled extends Omit<EndedRunCall, "requestId"> {
   readonly type: "RunUnhandled";
   /** Includes the start, seq 0, if the function was never called. */
   readonly unhandled: readonly SeqRange[];
+  /** Messages whose work may or may not have started. */
+  readonly unknown?: readonly SeqRange[] | undefined;
 }
 
+const ranges = (wire: unknown): SeqRange[] =>
+  rangesFromWire(wire as raftwork.SeqRange.$Properties[]);
 const ENDED_RUN_FIELDS = { workflowId: name, runNumber: uint64, runId: id, requestId: id };
 
 /** A node joins, reports a new address, or returns with an empty directory. */
@@ -238,7 +242,8 @@ export const GROUP_FORMS: FormsOf<Retire | RunDelete | RunDismiss | RunUnhandled
     workflowId: name,
     runNumber: uint64,
     runId: id,
-    unhandled: (wire) => rangesFromWire(wire as raftwork.SeqRange.$Properties[]),
+    unhandled: ranges,
+    unknown: optional(ranges),
   }),
   Retire: commandForm(23, "retire", {
     message: raftwork.Retire,

@@ -208,6 +208,8 @@ export interface RunContinueAsNew extends RunRef {
   /** …and so are these earlier ones, which were not handled. */
   readonly kept: readonly SeqRange[];
   readonly start: RunStart;
+  /** Keys of the compensations of the sagas that it leaves open. */
+  readonly owed?: readonly string[] | undefined;
 }
 
 // The commands of RUN_FORMS.
@@ -352,8 +354,9 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   RunClosing: tableForm(31, "RunClosing", REF_FIELDS),
   RunContinueAsNew: commandForm(22, "runContinueAsNew", {
     message: raftwork.RunContinueAsNew,
-    toWire: ({ kept, start, ...rest }: RunContinueAsNew) => ({
+    toWire: ({ kept, start, owed = [], ...rest }: RunContinueAsNew) => ({
       ...rest,
+      owed: [...owed],
       kept: [...kept],
       start: startToWire(start),
     }),
@@ -456,6 +459,7 @@ function continueAsNewFromWire(wire: raftwork.RunContinueAsNew.$Properties): Run
     consumedThrough: uint64(wire.consumedThrough, "RunContinueAsNew.consumedThrough"),
     kept: rangesFromWire(wire.kept),
     start: start ? startFromWire(start) : malformed("RunContinueAsNew.start", "a start", "none"),
+    ...(wire.owed?.length ? { owed: wire.owed } : null),
   };
 }
 

@@ -23,7 +23,8 @@
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value
  * status/<status>0                                    fence after the runs of a status; no value
  * dismissal/<workflow id>NUL<run number>              reason for which a run was dismissed, in UTF-8
- * owed/<key under status/>                            ended runs that owe a compensation (no value) or only messages (one byte)
+ * owed/<key under status/>                            ended runs that owe a compensation (no value) or something else (one byte)
+ * verdict/<key under status/>                         ended runs whose messages wait for the leader's verdict; no value
  * attributes/<workflow id>NUL<run number>             attributes of a run
  * attribute/<name>NUL<value>NUL<started at>/<workflow id>NUL<run number>   runs by attribute and start; no value
  * closed/<closed at>/<workflow id>NUL<run number>     ended runs by their end; no value
@@ -89,6 +90,16 @@ export function runKey(run: RunName): string {
 /** Key of the reason for which a run was dismissed. */
 export function dismissalKey(run: RunName): string {
   return `dismissal/${runPart(run)}`;
+}
+
+/** Key of a run whose messages wait for a verdict, from its status key. */
+export function verdictKey(keyOfStatus: string): string {
+  return `verdict/${keyOfStatus}`;
+}
+
+/** All runs whose messages wait for a verdict. */
+export function allDueVerdicts(): KeyRange {
+  return below(verdictKey(""));
 }
 
 /** Key of a run that owes a compensation, from its status key. */

@@ -243,6 +243,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
       index: v.number(),
       time: v.number(),
       needsNewId: v.boolean(),
+      mayBeHandled: v.optional(v.literal(true)),
     }),
   ),
   unconsumedSignals: v.array(v.object({ name: v.string(), index: v.number(), time: v.number() })),

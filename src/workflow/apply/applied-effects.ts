@@ -163,6 +163,7 @@ export class AppliedEffects {
   #ended(effect: RunEndedEffect): void {
     const { run, status } = effect;
     const slot = this.#slots.get(run);
+    if (this.#dispatcher.term !== null) this.#listener.endedOnLeader?.(effect, slot);
     this.#dispatcher.runEnded(effect, slot);
     this.#assigned?.runEnded(run, status);
     if (slot !== undefined) {

@@ -21,6 +21,7 @@ import type { RunProgress } from "../execution/run-progress.ts";
 import type { DeterminismMismatch } from "../execution/verification.ts";
 import type { ActiveRunSource, DispatcherOptions } from "../leader/dispatcher.ts";
 import type { Proposals } from "../leader/proposals.ts";
+import type { RunSlot } from "../leader/run-slot.ts";
 import type { StepDependencies } from "../leader/step-link.ts";
 
 /** A failed attempt of a step, as recorded in the log. */
@@ -40,6 +41,8 @@ export interface EngineListener {
   /** An event was appended to the history of a run that continues. */
   eventAppended(run: ActiveRun, event: RunEvent): void;
   runEnded(ended: RunEndedEffect): void;
+  /** A run has ended while this node leads. Called first, while its slot still has its executor. */
+  endedOnLeader?(ended: RunEndedEffect, slot: RunSlot | undefined): void;
   /** A run has ended before its function here had consumed the other events. */
   endedEarly?(run: ActiveRun, progress: RunProgress): void;
   runBlocked(run: ActiveRun, error: Error): void;

@@ -101,6 +101,7 @@ import {
   previewFork,
 } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
+import { MessageVerdicts } from "./message-verdicts.ts";
 import { type PromiseCallOptions, settlePromise } from "./promise-calls.ts";
 import {
   type Accept,
@@ -142,6 +143,7 @@ export class GroupCalls implements WorkflowService {
   readonly streams: StreamCalls;
   /** The leader's checks for messages that a run has not handled. */
   readonly unhandled: UnhandledCalls;
+  readonly verdicts: MessageVerdicts;
   readonly #gate: UpdateGate;
   readonly #options: GroupCallsOptions;
   readonly #startOptions: StartCallOptions;
@@ -161,7 +163,8 @@ export class GroupCalls implements WorkflowService {
     };
     this.waits = new RunWaits(options);
     this.queries = new QueryCalls(options);
-    this.unhandled = new UnhandledCalls(options, this.queries);
+    this.verdicts = new MessageVerdicts(options, this.queries);
+    this.unhandled = new UnhandledCalls(options, this.verdicts);
     this.updates = new UpdateCalls(options);
     this.streams = new StreamCalls({
       ...this.#readDependencies,
@@ -461,7 +464,6 @@ export class GroupCalls implements WorkflowService {
     this.waits.runEnded(ended);
     this.streams.runEnded(ended.run);
     this.updates.runEnded(ended);
-    this.unhandled.runEnded(ended);
   }
 
   /** The state was replaced by a snapshot. */

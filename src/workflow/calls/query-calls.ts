@@ -47,7 +47,7 @@ import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { RunProgress } from "../execution/run-progress.ts";
-import { unhandledIn } from "../execution/unhandled.ts";
+import { type MessageVerdict, verdictOf } from "../execution/unhandled.ts";
 import { foundRun, remoteError } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
@@ -162,21 +162,15 @@ export class QueryCalls {
     return { type: "value", payload };
   }
 
-  /** True if an ended run has received a signal or an update. */
-  async hasMessages(run: RunView): Promise<boolean> {
-    const events = await this.#eventsOf(run);
-    return events.some(({ command: { type } }) => type === "Signal" || type === "Update");
-  }
-
-  /** Replays an ended run on any node that can, and returns the events that it has not handled. */
-  async unhandledOf(run: RunView): Promise<SeqRange[]> {
-    const input = encodePayload(null, { field: "input", limitBytes: Infinity });
-    const answer = await this.queryRun(
-      run,
-      { type: "query", name: UNHANDLED, input },
-      SETTLEMENT_MS,
-    );
-    return decodePayload(answer, UNHANDLED) as SeqRange[];
+  /** Replays an ended run on any node that can, and returns the verdict on its messages; null if the replay lacks a step that had started. */
+  async verdictOf(run: RunView): Promise<MessageVerdict | null> {
+    const input = encodePayload(true, { field: "input", limitBytes: Infinity });
+    const question = { type: "query", name: UNHANDLED, input } as const;
+    const answer = decodePayload(await this.queryRun(run, question, SETTLEMENT_MS), UNHANDLED);
+    // An older node knows only the unhandled messages.
+    return Array.isArray(answer)
+      ? { unhandled: answer as SeqRange[] }
+      : (answer as MessageVerdict | null);
   }
 
   /** Returns the open run to which apply would give a settlement: the run that made the promise, or a fork that takes its links. */
@@ -398,9 +392,13 @@ export class QueryCalls {
     if (sent.type === "query" && sent.name === SETTLEMENT) return this.#querySettlement(run, sent);
     if (sent.type === "query" && sent.name === UNHANDLED) {
       return this.#ask(run, sent, (executor) => {
-        const from = executor.call.isCalled ? executor.consumedThrough + 1 : 0;
-        const ranges = [...unhandledIn(executor), { from, through: run.historyLength }];
-        return encodePayload(ranges, { field: UNHANDLED, limitBytes: Infinity });
+        const isCompleted = run.status === "completed";
+        const verdict = verdictOf(executor, { isCompleted, inheritedThrough: Infinity });
+        const fits = (run.startedSteps ?? []).every((key) => executor.operations.isCreated(key));
+        // An older leader sends no input, and expects only the ranges.
+        const isOlder = decodePayload(sent.input, "input") === null;
+        const answer = isOlder ? verdict.unhandled : fits ? verdict : null;
+        return encodePayload(answer, { field: UNHANDLED, limitBytes: Infinity });
       });
     }
     if (sent.type === "query" && sent.name === GRAPH_QUERIES.state) return this.#stateOf(run, sent);
@@ -430,7 +428,7 @@ export class QueryCalls {
       index = decodePayload(own.answer, "state");
       if (typeof index !== "number") return own;
     }
-    const events = untilLastPause(await this.#eventsOf(run));
+    const events = untilLastPause(await this.eventsOf(run));
     const replayed = new ReplayedRun({
       ...this.#options,
       settings: { ...settings, verifyDeterminism: "off" },
@@ -514,11 +512,11 @@ export class QueryCalls {
   }
 
   async #eventsBeforeEnd(run: RunView): Promise<readonly RunEvent[]> {
-    return untilLastPause((await this.#eventsOf(run)).slice(0, -1));
+    return untilLastPause((await this.eventsOf(run)).slice(0, -1));
   }
 
-  /** @throws {WorkflowNotFoundError} when the run is being deleted. */
-  async #eventsOf(run: RunView): Promise<readonly RunEvent[]> {
+  /** Reads the whole history. @throws {WorkflowNotFoundError} when the run is being deleted. */
+  async eventsOf(run: RunView): Promise<readonly RunEvent[]> {
     const all: RunEvent[] = [];
     while (all.length < run.historyLength) {
       const { events } = await this.#options.reader.events(run, all.length);

@@ -219,7 +219,7 @@ export class RunReader {
     const isRunning = run.status === "running";
     const variables = new Map<string, { payload: Uint8Array; count: number }>();
     let start: Command | undefined;
-    const unhandled = new Set(run.unhandled);
+    const [unhandled, unknown] = [new Set(run.unhandled), new Set(run.unknownMessages)];
     const unhandledMessages: UnhandledMessage[] = [];
     const end = run.status === "completed" ? this.lastCommand(run) : null;
     const unconsumed = new Set(
@@ -239,7 +239,8 @@ export class RunReader {
           const first = command.keepId === true ? applyLoop.machine.requestResult(command) : null;
           const needsNewId =
             first?.type === "call" && first.outcome === "done" && first.runNumber === runNumber;
-          unhandledMessages.push({ kind, name: command.name, index, time, needsNewId });
+          const flag = unknown.has(index) ? ({ mayBeHandled: true } as const) : null;
+          unhandledMessages.push({ kind, name: command.name, index, time, needsNewId, ...flag });
         }
         if (command.type === "Signal" && unconsumed.has(event.seq))
           unconsumedSignals.push({ name: command.name, index: event.seq, time: event.machineTime });

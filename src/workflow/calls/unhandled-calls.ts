@@ -1,39 +1,26 @@
 /**
- * UnhandledCalls is the leader's side of machine/unhandled.ts. It replays a run that was cut short, to find the messages that it has not
- * handled: at once if the run may need attention for them, and otherwise when one of its ids is sent again or it is forked. It also lets a
+ * UnhandledCalls holds a repeated message back until the ended run that has its id has a verdict (message-verdicts.ts). It also lets a
  * signal into a history that waiting messages have filled, if the run waits for it.
  */
-import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
-import { mayHoldUnhandled } from "../../machine/unhandled.ts";
-import { LEVELS } from "../../model/base/levels.ts";
 import { historyLimitStatus } from "../../model/base/limits.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
-import {
-  type Command,
-  encodeCommand,
-  type Signal,
-  type Update,
-} from "../../model/commands/command.ts";
+import { type Command, type Signal, type Update } from "../../model/commands/command.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import { outcomeOfEnd } from "../execution/run-ending.ts";
+import type { MessageVerdicts } from "./message-verdicts.ts";
 import type { CallDependencies } from "./proposed-call.ts";
-import type { QueryCalls, QueryCallsOptions } from "./query-calls.ts";
+import type { QueryCallsOptions } from "./query-calls.ts";
 
-type Options = CallDependencies & Pick<QueryCallsOptions, "engine" | "logger">;
+type Options = CallDependencies & Pick<QueryCallsOptions, "engine">;
 
 /** The unhandled messages of one group. */
 export class UnhandledCalls {
   readonly #options: Options;
-  readonly #queries: QueryCalls;
-  /** The replays in progress, by run id. */
-  readonly #replays = new Map<string, Promise<void>>();
-  /** Runs that have just ended are replayed one at a time. */
-  #queue: Promise<void> = Promise.resolve();
+  readonly #verdicts: MessageVerdicts;
 
-  constructor(options: Options, queries: QueryCalls) {
+  constructor(options: Options, verdicts: MessageVerdicts) {
     this.#options = options;
-    this.#queries = queries;
+    this.#verdicts = verdicts;
   }
 
   /** True if a call must go through `admit` before it is proposed. */
@@ -46,10 +33,7 @@ export class UnhandledCalls {
     const { applyLoop, engine } = this.#options;
     if (this.#isTooEarly(call)) await applyLoop.caughtUp().catch(() => null);
     const holder = this.#holderOf(call);
-    const mayHold =
-      holder &&
-      (call.type !== "RunFork" || (await this.#queries.hasMessages(holder).catch(() => false)));
-    if (holder && mayHold) await this.#freeIds(holder);
+    if (holder !== undefined) await this.#verdicts.decide(holder);
     if (!this.#isFull(call)) return call;
     const run = applyLoop.machine.targetRun(call);
     // The messages that wait do not count, as for the run's own operations. Its limit holds for the rest.
@@ -66,34 +50,6 @@ export class UnhandledCalls {
     return isAwaited ? { ...call, historyEventsMax: 0, historyBytesMax: 0 } : call;
   }
 
-  /** Called when a run has ended. */
-  runEnded({ run: { workflowId, runNumber }, status, event: { command } }: RunEndedEffect): void {
-    const { applyLoop } = this.#options;
-    // The leader fails a full run without its function, and a RunFail of replay rules 2 frees only signals.
-    const isUnreported =
-      command.type === "RunFail" && (command.unhandled ?? !outcomeOfEnd(command));
-    if (applyLoop.term === null || (status !== "timedOut" && !isUnreported)) return;
-    this.#queue = this.#queue
-      .then(async () => {
-        await applyLoop.loaded();
-        const run = applyLoop.machine.findRun(workflowId, runNumber);
-        if (run !== undefined && this.#isOpen(run) && (await this.#queries.hasMessages(run)))
-          await this.#freeIds(run);
-      })
-      .catch(() => {
-        // The run is being deleted, or this node is closing.
-      });
-  }
-
-  #isOpen(run: RunView): boolean {
-    const { applyLoop, proposals } = this.#options;
-    return (
-      applyLoop.term !== null &&
-      proposals.knownLevel >= LEVELS.unhandledMessages &&
-      mayHoldUnhandled(run)
-    );
-  }
-
   /** True if a new leader may not have applied the end of the run that has the id of a call's message. */
   #isTooEarly(call: Command): boolean {
     const { term, dispatchTerm } = this.#options.applyLoop;
@@ -107,14 +63,14 @@ export class UnhandledCalls {
       // A fork retains the ids of the cancelled updates that it drops, unless they are free.
       const { workflowId, runNumber } = call.start.forkedFrom;
       const source = machine.findRun(workflowId, runNumber);
-      return source?.cancelRequested === true && this.#isOpen(source) ? source : undefined;
+      return source?.cancelRequested === true && this.#verdicts.isDue(source) ? source : undefined;
     }
     const message = messageWithId(call);
     if (message === undefined) return undefined;
     const first = machine.requestResult(message);
     if (first?.type !== "call" || first.outcome !== "done") return undefined;
     const run = machine.findRun(message.workflowId, first.runNumber);
-    return run && this.#isOpen(run) ? run : undefined;
+    return run && this.#verdicts.isDue(run) ? run : undefined;
   }
 
   #isFull(call: Command): call is Signal {
@@ -124,39 +80,6 @@ export class UnhandledCalls {
       run !== undefined &&
       historyLimitStatus(run, call, call.payload.length + SIGNAL_BYTES_MAX) === "full"
     );
-  }
-
-  #freeIds(run: RunView): Promise<void> {
-    const key = run.runId.join();
-    const replay =
-      this.#replays.get(key) ?? this.#replay(run).finally(() => this.#replays.delete(key));
-    this.#replays.set(key, replay);
-    return replay;
-  }
-
-  async #replay(run: RunView): Promise<void> {
-    const { applyLoop, proposals, logger } = this.#options;
-    const { workflowId, runNumber, runId } = run;
-    try {
-      const unhandled = await this.#queries.unhandledOf(run);
-      const command = encodeCommand({
-        type: "RunUnhandled",
-        workflowId,
-        runNumber,
-        runId,
-        unhandled,
-      });
-      const { term } = applyLoop;
-      if (term === null) return;
-      await new Promise((proposalSettled) => {
-        proposals.propose(command, term, "engine", { proposalSettled });
-      });
-    } catch (error) {
-      logger.warn(
-        { workflowId, runNumber, err: error },
-        "cannot replay an ended run to find its unhandled messages; one that is sent again with its id counts as a duplicate",
-      );
-    }
   }
 }
 

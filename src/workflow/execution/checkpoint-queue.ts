@@ -117,6 +117,12 @@ type KeyedCommand = Extract<
   }
 >;
 
+/** True for the outcome of a step that was cancelled, which it also gets if it never started. */
+function isCancelled(command: KeyedCommand): boolean {
+  if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return false;
+  return command.outcome.failure.code === "ERR_CANCELLED";
+}
+
 /** Delivers the events of one run, each in a turn of its own. */
 export class Delivery {
   readonly #executor: RunExecutor;
@@ -244,6 +250,8 @@ export class Delivery {
   }
 
   #settle(pending: Operation, command: KeyedCommand, seq: number): void {
+    const { messages } = this.#executor.operations;
+    if (messages !== undefined && !isCancelled(command)) messages.started(pending);
     if (command.type === "StepAttemptFailed") {
       pending.attemptFailed(command);
       return;

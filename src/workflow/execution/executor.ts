@@ -97,8 +97,8 @@ export class RunExecutor implements TurnTaker {
   #kept: RunEvent | null = null;
   /** Null until the function reaches a marker. */
   markerOrder: MarkerOrder | null = null;
-  /** Number of sagas that have not completed or been undone. */
-  openSagas = 0;
+  /** The sagas that have not completed or been undone, by their scopes; null until the run has one. */
+  openSagas: Map<Scope, { compensationKeys(scope: Scope): string[] }> | null = null;
   /** Null unless the run is a fork with an inheritance. */
   fork: ForkMemory | null = null;
   /** Set on first use, in a graph that keeps dead letters. */

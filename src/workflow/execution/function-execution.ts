@@ -339,10 +339,11 @@ export class FunctionExecution {
 
   /** False for most runs, which therefore end in the turn in which their function does. */
   #mayOwe(): boolean {
-    const { operations, continuation } = this.#executor;
+    const { operations, continuation, openSagas } = this.#executor;
     const { failedHandler, lateCancel } = this.#causes;
-    const isContinuing = continuation.next !== null && (failedHandler ?? lateCancel) === null;
-    if (!this.#rules.waitsForCleanUp || isContinuing) return false;
+    if (!this.#rules.waitsForCleanUp) return false;
+    if (continuation.next !== null && (failedHandler ?? lateCancel) === null)
+      return this.#rules.undoesSagasOnContinue && (openSagas?.size ?? 0) > 0;
     return !operations.isEmpty || operations.cleanUp !== null || this.#root.cancelledBy !== null;
   }
 

@@ -7,6 +7,7 @@ import type { RunCleanUp } from "./clean-up.ts";
 import type { Operation } from "./operation.ts";
 import { trackListeners } from "./promise-listeners.ts";
 import { Scope } from "./scope.ts";
+import type { TakenMessages } from "./unhandled.ts";
 
 /** Not frozen: V8 iterates over frozen arrays on a slow path. */
 const NONE: readonly Operation[] = [];
@@ -39,6 +40,8 @@ export class OperationTable {
   cancelledPromises: Operation[] | null = null;
   /** Schemas of the durable promises that no caller has settled, by key. Set on first use. */
   declare promiseSchemas?: Map<string, StandardSchemaV1>;
+  /** Set when the function gets its first message. */
+  declare messages?: TakenMessages;
 
   /** True if no operation is pending. */
   get isEmpty(): boolean {
@@ -62,6 +65,7 @@ export class OperationTable {
       return;
     }
     this.#pending.set(key, operation);
+    this.messages?.created(operation);
     for (let { saga } = scope; saga !== null; saga = saga.outer) saga.operations.add(operation);
     if (!operation.isInner) this.awaitable += 1;
     if (this.cleanUp !== null && operation.work.type === "assign" && operation.outlivesCancel)
@@ -95,6 +99,8 @@ export class OperationTable {
     const operation = this.#pending.get(key);
     if (operation === undefined) return undefined;
     this.#pending.delete(key);
+    // The cancellation of the run also ends what has never started.
+    if (this.root.cancelledBy === null) this.messages?.started(operation);
     if (!operation.isInner) this.awaitable -= 1;
     for (let { saga } = operation.scope; saga !== null; saga = saga.outer) {
       saga.operations.delete(operation);

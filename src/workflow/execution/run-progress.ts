@@ -42,6 +42,9 @@ export class RunProgress {
   #logFrom: number | null = null;
   #hydratedThrough = -1;
   #maybeDispatchedThrough: number;
+  /** Seq of the last event after which a leader may have started work. This leader moves it with every turn. */
+  dispatchedThrough: number;
+  #inheritedThrough: number;
   /** Machine time at which the hold started, if it has ended since the run last lost its tasks. */
   #heldSince: number | null = null;
   #seenThrough: number;
@@ -51,6 +54,7 @@ export class RunProgress {
   /** Without arguments: a run that has just started. */
   constructor(maybeDispatchedThrough = -1, seenThrough = -1) {
     this.#maybeDispatchedThrough = maybeDispatchedThrough;
+    this.dispatchedThrough = this.#inheritedThrough = maybeDispatchedThrough;
     this.#seenThrough = seenThrough;
   }
 
@@ -87,6 +91,11 @@ export class RunProgress {
    */
   get maybeDispatchedThrough(): number {
     return this.#maybeDispatchedThrough;
+  }
+
+  /** The value of `dispatchedThrough` when this term or the present executor began. */
+  get inheritedThrough(): number {
+    return this.#inheritedThrough;
   }
 
   /** True if an earlier task may have existed for an operation. None has for one that was called in a hold. */
@@ -162,6 +171,7 @@ export class RunProgress {
   becomeDropped(logFrom: number | null): void {
     this.#state = "evicted";
     this.#logFrom = logFrom;
+    this.#inheritedThrough = this.dispatchedThrough;
   }
 
   /** The executor and the tasks are dropped. The function has consumed through `seq`. */
@@ -175,6 +185,7 @@ export class RunProgress {
   /** The run waits for a replay. No attempt has started that the replicated state does not know. */
   becomeBacklog(): void {
     if (!this.isEvicted) this.#logFrom = null;
+    this.#inheritedThrough = this.dispatchedThrough;
     this.#state = "backlog";
   }
 
@@ -184,6 +195,7 @@ export class RunProgress {
   elected(run: ActiveRun): void {
     const isCached = !this.isEvicted && this.#state !== "hydrating";
     this.#maybeDispatchedThrough = heldAt(run) ?? run.lastSeq;
+    this.dispatchedThrough = this.#inheritedThrough = this.#maybeDispatchedThrough;
     this.#heldSince = null;
     this.#hasEarlierTasks = false;
     this.#logFrom = isCached ? run.lastSeq + 1 : null;

@@ -1,13 +1,84 @@
-/** Finds the messages that a run's function has received but not handled. machine/unhandled.ts has the rule. */
-import type { SeqRange } from "../../model/commands/command.ts";
+/** Finds the messages that a run's function has received but not handled. machine/unhandled.ts has what follows from that. */
+import type { RunUnhandled, SeqRange } from "../../model/commands/command.ts";
 import type { RunExecutor } from "./executor.ts";
+import type { Operation } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
+
+/** The messages of an ended run that do not count as handled. */
+export type MessageVerdict = Pick<RunUnhandled, "unhandled" | "unknown">;
+
+/**
+ * The messages that handlers and waits have got, as long as none of their work is known to have started. The work of a message is the
+ * steps and calls to other runs that the function makes in the turn in which it gets the message. A turn is named by its event's seq.
+ */
+export class TakenMessages {
+  #newest: { readonly turn: number; readonly seqs: number[] } | null = null;
+  readonly #unstarted = new Map<number, readonly number[]>();
+  /** The newest turn of which some work has started. */
+  #startedTurn = -1;
+  /** Messages whose handlers have thrown a cancellation. */
+  readonly cancelled: Set<number> = new Set();
+
+  taken(seq: number, turn: number): void {
+    if (this.#newest?.turn === turn) this.#newest.seqs.push(seq);
+    else this.#newest = { turn, seqs: [seq] };
+  }
+
+  created({ work, calledAfterSeq: turn }: Operation): void {
+    if (this.#newest?.turn === turn && WORK_KINDS[work.type].hasEffect)
+      this.#unstarted.set(turn, this.#newest.seqs);
+  }
+
+  /** Called when an operation has started or ended. */
+  started({ work, calledAfterSeq: turn }: Operation): void {
+    if (!WORK_KINDS[work.type].hasEffect) return;
+    this.#unstarted.delete(turn);
+    this.#startedTurn = Math.max(this.#startedTurn, turn);
+  }
+
+  /**
+   * Returns the messages that have had no effect, unless their work has started unnoticed. Later work, such as the clean-up after a
+   * cancellation, may have used what a message has left in memory. Then only a handler that was cancelled counts.
+   */
+  *unstarted(): Iterable<{ readonly seq: number; readonly turn: number }> {
+    for (const [turn, seqs] of this.#unstarted)
+      for (const seq of seqs)
+        if (turn > this.#startedTurn || this.cancelled.has(seq)) yield { seq, turn };
+  }
+}
+
+/** Records that a handler or a wait has got a message. */
+export function noteTaken({ operations, consumedThrough }: RunExecutor, seq: number): void {
+  (operations.messages ??= new TakenMessages()).taken(seq, consumedThrough);
+}
 
 /** Returns the consumed messages that no handler or wait has got, or whose handler was cancelled before it could act. */
 export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] {
   const taken = [signals.cancelledCalls ?? [], signals.validating ?? []].flat();
-  return [...continuation.deferredEvents(), ...taken.map((seq) => ({ from: seq, through: seq }))];
+  return [...continuation.deferredEvents(), ...taken.map(rangeOf)];
+}
+
+/**
+ * Returns the verdict of a function whose run has ended. No leader has started the work of the turns after `inheritedThrough` without
+ * this executor noticing it; for a replay, that is none.
+ */
+export function verdictOf(
+  executor: RunExecutor,
+  { isCompleted, inheritedThrough }: { isCompleted: boolean; inheritedThrough: number },
+): MessageVerdict {
+  const { call, consumedThrough, operations, run } = executor;
+  const unseen = { from: call.isCalled ? consumedThrough + 1 : 0, through: run.historyLength };
+  const [unhandled, unknown] = [[...unhandledIn(executor), unseen], [] as SeqRange[]];
+  // The result of a completed run may depend on any message that it got.
+  for (const { seq, turn } of isCompleted ? [] : (operations.messages?.unstarted() ?? []))
+    (turn > inheritedThrough ? unhandled : unknown).push(rangeOf(seq));
+  return { unhandled, unknown };
+}
+
+function rangeOf(seq: number): SeqRange {
+  return { from: seq, through: seq };
 }
 
 /**
@@ -20,17 +91,18 @@ export function callHandler<T>(
   { seq }: EventPosition,
   call: () => T,
 ): T {
-  if (scope.cancelledBy === null && !executor.run.cancelRequested) return call();
-  const { consumedThrough, signals } = executor;
+  const { consumedThrough, signals, operations } = executor;
+  const isLate = scope.cancelledBy !== null || executor.run.cancelRequested;
+  noteTaken(executor, seq);
   const result = call();
-  Promise.resolve(result).catch((error: unknown) => {
+  if (!(result instanceof Promise)) return result;
+  result.catch((error: unknown) => {
+    if (error !== scope.cancelledBy) return;
     const { seq: cancelSeq, heldFrom = Infinity } = executor.continuation.consumedCancel ?? {};
     const wasDeferred = executor.consumedThrough === cancelSeq && consumedThrough >= heldFrom;
-    if (
-      (wasDeferred || executor.consumedThrough === consumedThrough) &&
-      error === scope.cancelledBy
-    )
+    if (isLate && (wasDeferred || executor.consumedThrough === consumedThrough))
       (signals.cancelledCalls ??= []).push(seq);
+    else operations.messages?.cancelled.add(seq);
   });
   return result;
 }

@@ -353,11 +353,13 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   attemptStartRecorded(task: Task): void {
+    task.slot.executor?.operations.messages?.started(task.operation);
     this.#attempts.started(task);
   }
 
   attemptStarted(task: Task): void {
     this.startedCount += 1;
+    task.slot.executor?.operations.messages?.started(task.operation);
     this.calledKeys.add(task.operation.key);
     this.#attempts.started(task);
   }
@@ -373,6 +375,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Proposes the run's end or its verdicts if it has any. Then offers the queued operations and the new ones to the gate. */
   #dispatch(slot: RunSlot, executor: RunExecutor, created: Iterable<Operation>): void {
     const { signals, lead, operations } = executor;
+    slot.progress.dispatchedThrough = executor.consumedThrough;
     if (lead.readDeadLetters !== undefined) noteDeadLetters(slot, executor, this);
     const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) lead.waitsFor = "ending";
@@ -403,6 +406,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       if (work.type === "timer" && timedOperation(slot.run, key) !== undefined) return;
       const task = createTask(slot, operation, this.term, this);
       slot.tasks.set(key, task);
+      if (work.type === "send") executor?.operations.messages?.started(operation);
       task.start();
     }
     // The graph, or the release of the cluster, offers it again.

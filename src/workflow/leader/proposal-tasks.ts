@@ -75,7 +75,7 @@ abstract class SimpleTask implements Task {
  */
 export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
   if (executor?.fork?.staysUnpatched(marker) === true) return true;
-  if (executor?.openSagas && !executor.call.rules.recordsCompensationStarts) {
+  if (executor?.openSagas?.size && !executor.call.rules.recordsCompensationStarts) {
     const seq = executor.consumedThrough;
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
   }

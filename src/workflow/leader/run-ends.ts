@@ -133,7 +133,17 @@ export class RunEnds {
         slot,
       );
       const seen = { consumedThrough, kept: continuation.deferredEvents() };
-      const command = { type: "RunContinueAsNew", workflowId, runId, ...seen, start } as const;
+      const sagas =
+        this.#owner.knownLevel < LEVELS.leftSagas ? [] : [...(executor.openSagas ?? [])];
+      const owed = sagas.flatMap(([scope, saga]) => saga.compensationKeys(scope));
+      const command = {
+        type: "RunContinueAsNew",
+        workflowId,
+        runId,
+        ...seen,
+        start,
+        owed,
+      } as const;
       const leftovers = { ...leftoversOf(executor), signals: [] };
       this.#owner.proposeOwn(slot, command, {
         proposalSettled: ({ type }) => {

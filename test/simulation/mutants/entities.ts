@@ -29,8 +29,8 @@ export const ENTITY_MUTANTS: readonly Mutant[] = [
   }),
   mutant("entities: unhandled and unseen", "top-ups vanish behind a failed handler", {
     file: "src/machine/unhandled.ts",
-    original: "unhandled: isOwed ? seqs : undefined,",
-    replacement: "unhandled: undefined,",
+    original: "unhandled: isOwed ? [...owed]",
+    replacement: "unhandled: isOwed && false ? [...owed]",
   }),
   mutant("entities: start repeats its update", "a repeated updateWithStart is booked twice", {
     file: "src/machine/starts.ts",

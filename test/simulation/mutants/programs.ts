@@ -9,8 +9,8 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: ends before its clean-up", "a run ends while a saga is being undone", {
     file: "src/workflow/execution/function-execution.ts",
-    original: "if (!this.#rules.waitsForCleanUp || isContinuing",
-    replacement: "if (this.#rules.waitsForCleanUp || isContinuing",
+    original: "if (!this.#rules.waitsForCleanUp) return false;",
+    replacement: "if (this.#rules.waitsForCleanUp) return false;",
   }),
   mutant("programs: fork keeps what was undone", "a fork ships an order that was refunded", {
     file: "src/workflow/calls/fork-undo.ts",

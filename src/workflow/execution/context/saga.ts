@@ -9,6 +9,7 @@
 import type { StepFn, StepOptions } from "../../../api/context.ts";
 import type { SagaStepOptions } from "../../../api/saga.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
+import { parseOperationKey } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { UNDOES_UNNAMED } from "../../../model/commands/call-facts.ts";
 import { isInstance } from "../../../model/failure.ts";
@@ -154,6 +155,18 @@ export class SagaRun {
     throw notedForAgents(executor, new SagaFailedError({ sagaName: this.#name, errors, cause }));
   }
 
+  /** Returns the keys that the compensations would have if the saga in this scope were undone, and its pending steps succeeded. */
+  compensationKeys({ path, saga }: Scope): string[] {
+    const pending = [...(saga?.operations ?? [])].flatMap(({ key, work }) =>
+      work.type === "step" && work.inSaga === "undoable" ? (parseOperationKey(key).name ?? []) : [],
+    );
+    const counts = new Map<string, number>();
+    return [...this.#compensations.map(({ name }) => name), ...pending].map((name) => {
+      counts.set(name, (counts.get(name) ?? -1) + 1);
+      return `${path}undo#0/${countedAs("step", name)}#${counts.get(name)}`;
+    });
+  }
+
   /** A step may succeed after its saga has completed. The saga around that one then compensates it. */
   #record(compensation: Compensation): void {
     if (this.#heir !== null) this.#heir.#record(compensation);
@@ -179,7 +192,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
   const saga = new SagaRun(name, outer, rules);
   const runOrUndo = async (scope: Scope): Promise<T> => {
     const cleanUp = rules.waitsForCleanUp ? new SagaCleanUp(executor, scope) : null;
-    executor.openSagas += 1;
+    (executor.openSagas ??= new Map()).set(scope, saga);
     try {
       if (cleanUp === null) return await run(scope, saga);
       const result = await Promise.race([run(scope, saga), cleanUp.interrupted]);
@@ -192,7 +205,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
       await saga.undo(new ScopeOperations(executor, scope), error);
       throw error;
     } finally {
-      executor.openSagas -= 1;
+      executor.openSagas.delete(scope);
       cleanUp?.close();
     }
   };

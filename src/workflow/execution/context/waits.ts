@@ -13,7 +13,7 @@ import { NEVER, Operation, type OperationWork } from "../operation.ts";
 import { suppressUnhandled, whenObservedAgain } from "../promise-listeners.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { EventPosition, ReceivedSignal } from "../signals.ts";
-import { callHandler } from "../unhandled.ts";
+import { callHandler, noteTaken } from "../unhandled.ts";
 import {
   assertFunction,
   checkBoolean,
@@ -124,7 +124,7 @@ export function deliverMessage(
   }
   const wait = executor.signals.receive(message, place);
   if (wait === null) return;
-  settleWait(executor, wait, message);
+  settleWait(executor, wait, { ...place, name: message.name, payload: message.payload });
   if (!executor.signals.hasLaterWait(message.name, wait)) return;
   executor.logger.warn(
     { key: wait.key },
@@ -136,12 +136,13 @@ export function deliverMessage(
 function settleWait(
   executor: RunExecutor,
   wait: Operation,
-  { name, payload }: Pick<ReceivedSignal, "name" | "payload">,
+  { name, payload, seq }: Pick<ReceivedSignal, "name" | "payload" | "seq">,
 ): void {
   try {
     const value = decodePayload(payload, `signal ${name}`);
     executor.operations.release(wait);
     executor.follows = wait.follows;
+    noteTaken(executor, seq);
     wait.resolve(value);
   } catch (error) {
     // Another version of the code may be able to decode it.
