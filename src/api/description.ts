@@ -233,7 +233,11 @@ export interface RunDescription extends RunSummary {
   readonly isHeld?: true | undefined;
   /** In a fork: keys of the steps from after the failure whose results it keeps, although neither they nor the fork had an `afterFailure`. */
   readonly keptAfterFailure: readonly string[];
-  /** The messages that it had accepted but not handled when it failed or timed out. Empty once it is forked or dismissed. */
+  /** In a fork: keys of the steps that had failed, and run again with new idempotency keys. Absent if there are none. */
+  readonly newKeys?: readonly string[] | undefined;
+  /** In a fork without `children`: keys of the children that may start over, and repeat their completed steps. Absent if there are none. */
+  readonly restartedChildren?: readonly string[] | undefined;
+  /** The messages that it had not handled when it failed or timed out, and those that it may not have handled. Empty once it is forked or dismissed. */
   readonly unhandledMessages: readonly UnhandledMessage[];
   /** The first 100 signals that a running or completed run has received, and that no wait or handler has consumed. */
   readonly unconsumedSignals: readonly UnconsumedSignal[];

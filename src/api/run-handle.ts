@@ -284,7 +284,7 @@ export class RunHandle {
     const workflow = { name, version: checked.version ?? version };
     const input = await this.#dependencies.again(workflow, checked.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = checked;
-    const { keepSignals = true, queued = false, children = "restart", afterFailure } = checked;
+    const { keepSignals = true, queued = false, children, afterFailure } = checked;
     const request = {
       from,
       workflowId,

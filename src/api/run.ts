@@ -470,12 +470,13 @@ export interface ForkOptions extends CallOptions {
   queued?: boolean | undefined;
   /**
    * `"resume"` forks the failed and terminated children too, and theirs, so that their completed steps do not run again.
-   * @defaultValue "restart": such a child starts over
+   * @defaultValue "restart", with a warning: such a child starts over
    */
   children?: "restart" | "resume" | undefined;
   /**
    * What becomes of the steps that the run called and completed after its failure. `"keep"` suits the later items of a batch, which must
-   * not run again. `"repeat"` suits error handling in `catch` and `finally`. The option of a step or a scope wins. Not allowed with `from`.
+   * not run again. `"repeat"` suits error handling in `catch` and `finally`. The option of a step or a scope wins. With it, `from` is the key of
+   * the failure to repair.
    * @defaultValue "keep", with a warning when the fork uses such a result
    */
   afterFailure?: "keep" | "repeat" | undefined;
@@ -512,9 +513,9 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   oneOf("fork.children", checked.children, ["restart", "resume"]);
   if (
     checkAfterFailure("fork.afterFailure", checked.afterFailure) !== undefined &&
-    from !== undefined
+    typeof from === "number"
   ) {
-    const expected = "omitted when from is set, which decides what runs again";
+    const expected = "omitted when from is an index, which decides what runs again";
     throw new InvalidArgumentError({
       field: "fork.afterFailure",
       expected,

@@ -93,8 +93,8 @@ export interface ForkRequest {
   readonly keepSignals: boolean;
   /** Whether the new run waits in the queue of its workflow. */
   readonly queued: boolean;
-  /** What becomes of failed and terminated children. */
-  readonly children: "restart" | "resume";
+  /** What becomes of failed and terminated children. Undefined if the caller has not chosen: they restart. */
+  readonly children?: "restart" | "resume" | undefined;
   /** Undefined if the caller has not chosen. */
   readonly afterFailure?: "keep" | "repeat" | undefined;
 }

@@ -8,7 +8,8 @@ import { repairCause } from "./causes.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import {
   type ChoiceFlags,
-  chosenAfterFailure,
+  type Choices,
+  chosenOptions,
   NoAnswerError,
   previewLines,
 } from "./fork-preview.ts";
@@ -154,11 +155,12 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     keepSignals: signals ? undefined : false,
     queued: flags.queued,
     children: flags.children,
+    afterFailure: flags.afterFailure,
   };
   const query = { run: flags.run };
   await forEach(workflowIds, flags, async (client, id) => {
-    const readPreview = (afterFailure = flags.afterFailure): Promise<ForkPreviewAnswer> =>
-      client.request(runPath(id, "fork", "preview"), { query, body: { ...body, afterFailure } });
+    const readPreview = (choices?: Choices): Promise<ForkPreviewAnswer> =>
+      client.request(runPath(id, "fork", "preview"), { query, body: { ...body, ...choices } });
     if (flags.dryRun) {
       const preview = await readPreview();
       writeLines(
@@ -166,19 +168,18 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
       );
       return;
     }
-    const afterFailure = await chosenAfterFailure(id, readPreview, flags);
-    const request = { query, body: { ...body, afterFailure } };
+    const request = { query, body: { ...body, ...(await chosenOptions(id, readPreview, flags)) } };
     printStarted(await client.request<StartedAnswer>(runPath(id, "fork"), request), flags);
   });
 }
 
 async function forkCause(cause: string, flags: ForkFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  const readPreview = (afterFailure = flags.afterFailure): Promise<ForkPreviewAnswer> =>
-    client.request("/forks/preview", { body: { cause, children: flags.children, afterFailure } });
+  const readPreview = ({ children, afterFailure }: Choices = flags): Promise<ForkPreviewAnswer> =>
+    client.request("/forks/preview", { body: { cause, children, afterFailure } });
   if (!flags.dryRun) {
-    const afterFailure = await chosenAfterFailure(`cause ${cause}`, readPreview, flags);
-    return repairCause("fork", { ...flags, cause, afterFailure }, client);
+    const choices = await chosenOptions(`cause ${cause}`, readPreview, flags);
+    return repairCause("fork", { ...flags, cause, ...choices }, client);
   }
   const preview = await readPreview();
   const { runs } = preview;

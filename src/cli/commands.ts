@@ -380,12 +380,10 @@ function addForks(raftwork: Command): void {
     .addOption(
       new Option(
         "--after-failure <what>",
-        "keep the results of steps that ran after the failure, or repeat them",
-      )
-        .choices(["keep", "repeat"])
-        .conflicts("from"),
+        "keep the results of steps that ran after the failure, or repeat them; --from then names the failure",
+      ).choices(["keep", "repeat"]),
     )
-    .option("-y, --yes", "do not ask about such steps: keep them, with a warning")
+    .option("-y, --yes", "do not ask: keep such steps and restart children, with a warning")
     .option("--queued", "wait in the workflow's queue, within its limits")
     .addOption(
       new Option(

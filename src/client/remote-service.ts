@@ -158,8 +158,7 @@ export class RemoteService implements api.WorkflowService {
       input: request.input === null ? undefined : exactOf(request.input),
       keepSignals: request.keepSignals,
       queued: request.queued,
-      // An older node refuses these fields.
-      children: request.children === "resume" ? request.children : undefined,
+      children: request.children,
       afterFailure: request.afterFailure,
     };
     return this.#change<http.StartedAnswer>({ ...runCall(target, "fork"), body }, bounds);
@@ -318,6 +317,8 @@ export class RemoteService implements api.WorkflowService {
       unhandledMessages: run.unhandledMessages ?? [],
       unconsumedSignals: run.unconsumedSignals ?? [],
       keptAfterFailure: run.keptAfterFailure ?? [],
+      ...(run.newKeys && { newKeys: run.newKeys }),
+      ...(run.restartedChildren && { restartedChildren: run.restartedChildren }),
     };
   }
 

@@ -198,6 +198,8 @@ export class NonDeterminismError extends RaftworkError {
   readonly expectedKey: string;
   /** Operation keys that the function has created. */
   readonly createdKeys: readonly string[];
+  /** Index of the event that does not fit. */
+  readonly historyIndex: number;
 
   constructor(found: {
     workflowId: string;
@@ -222,6 +224,7 @@ export class NonDeterminismError extends RaftworkError {
     );
     this.expectedKey = found.expectedKey;
     this.createdKeys = found.createdKeys;
+    this.historyIndex = found.historyIndex;
   }
 }
 

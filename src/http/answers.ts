@@ -153,7 +153,7 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly isEvicted?: true | undefined;
   /** The newest fork of a run that has failed or timed out; absent for all other runs. */
   readonly resumedAs?: ForkedRun | undefined;
-  /** Present on a fork that is blocked with ERR_FORK_MISMATCH: the `from` with which the next fork keeps no later result. */
+  /** Present on a fork that is blocked with ERR_FORK_MISMATCH or ERR_NON_DETERMINISM: a `from` for the next fork, which may repeat completed steps. */
   readonly forkFrom?: number | undefined;
 }
 
@@ -439,7 +439,7 @@ export interface ForkRunRequest {
   readonly queued?: boolean | undefined;
   /** "resume" forks failed and terminated children too. */
   readonly children?: "restart" | "resume" | undefined;
-  /** Whether the steps after the failure keep their results or run again. Not allowed with `from`. */
+  /** Whether the steps after the failure keep their results or run again. With it, `from` names the failure. */
   readonly afterFailure?: "keep" | "repeat" | undefined;
 }
 

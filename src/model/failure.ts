@@ -380,3 +380,9 @@ export function isUnanswered(failure: Failure): boolean {
   }
   return false;
 }
+
+/** Returns the number of attempts of a step that has failed; 0 for any other failure. */
+export function attemptsIn({ code, fields }: Failure): number {
+  const attempts = code === "ERR_STEP_FAILED" ? readFields(fields)["attempts"] : 0;
+  return typeof attempts === "number" ? attempts : 0;
+}

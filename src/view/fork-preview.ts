@@ -1,4 +1,5 @@
 /** The preview of forks: its type in the HTTP API, and the texts that the page and the CLI share. */
+import { quoted } from "./format.ts";
 
 /** A step, a child or a call to another run in a list of a preview. */
 export interface RepeatedStep {
@@ -11,7 +12,7 @@ export interface RepeatedStep {
   readonly count: number;
 }
 
-/** A compensation that has failed, and that a fork would not retry. */
+/** A compensation or a step that has failed, and that a fork would not retry. */
 export interface OwedStep {
   readonly workflowId: string;
   /** The `from` of a fork that retries it. */
@@ -29,6 +30,10 @@ export interface ForkPreviewAnswer {
   /** The steps that failed or did not end, and run again with a new idempotency key. */
   readonly newKeys?: readonly RepeatedStep[] | undefined;
   readonly owed?: readonly OwedStep[] | undefined;
+  /** The failures that a function caught before it threw an error of its own. Their steps fail again. */
+  readonly caught?: readonly OwedStep[] | undefined;
+  /** The children that may start over and repeat steps, if the request has no `children`. */
+  readonly restartedChildren?: readonly RepeatedStep[] | undefined;
   /** False if a child's history was not found, or there were more runs or names than a preview covers. */
   readonly isComplete: boolean;
   /** Number of runs, children included, whose end has started an `onFailure` workflow. */
@@ -59,6 +64,12 @@ export const AFTER_FAILURE_TEXTS = {
   repeat: "They run again if the workflow reaches them. Right for steps in catch and finally.",
 } as const;
 
+/** The same for `children`. */
+export const CHILDREN_TEXTS = {
+  resume: "Each continues from its failure, and keeps its completed steps.",
+  restart: "Each starts over, and runs its completed steps again.",
+} as const;
+
 /** Returns a text such as `order / pay / charge (3 times)`. */
 export function stepText({ workflowName, kind, name, count }: RepeatedStep): string {
   const what = kind === "step" ? name : `${kind === "child" ? "start of child" : "call"} ${name}`;
@@ -78,6 +89,13 @@ function sectionsOf(preview: ForkPreviewAnswer): PreviewSection[] {
     ...section(
       "Failed compensations that would not be retried:",
       owed.map(({ workflowId, key }) => `to retry it, fork ${workflowId} from ${key}`),
+    ),
+    ...section(
+      "Failures that the workflow caught, and that would not be repaired:",
+      (preview.caught ?? []).map(
+        ({ workflowId, key }) =>
+          `to repair it and the later ones: raftwork fork ${quoted(workflowId)} --from ${quoted(key)} --after-failure keep`,
+      ),
     ),
   ];
   const renewed = section(

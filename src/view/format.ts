@@ -32,3 +32,8 @@ export function valueText(value: unknown, charactersMax: number): string {
   const text = JSON.stringify(value) ?? "nothing";
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text;
 }
+
+/** Quotes a text for a shell. */
+export function quoted(text: string): string {
+  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

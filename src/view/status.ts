@@ -7,7 +7,7 @@ import type {
   StepWait,
 } from "../api/description.ts";
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
-import { lengthText, timesText } from "./format.ts";
+import { lengthText, quoted, timesText } from "./format.ts";
 import { operationName, rowName } from "./operation-name.ts";
 
 /** A run needs attention once a step has failed this many times. */
@@ -157,20 +157,27 @@ function summaryOf(run: StatusInput, now: number): StatusSummary {
 const OWED_SHOWN_MAX = 10;
 const KEPT_SHOWN_MAX = 10;
 
-function quoted(text: string): string {
-  return `'${text.replaceAll("'", String.raw`'\''`)}'`;
-}
-
-/** Returns lines about a fork: the steps that it keeps although no one chose that, and the way out if it is blocked. */
+/** Returns lines about a fork: what it keeps or repeats although no one chose that, and the way out if it is blocked. */
 export function forkTexts(
-  run: Pick<RunDescription, "workflowId" | "keptAfterFailure"> & { forkFrom?: number | undefined },
+  run: Pick<RunDescription, "workflowId" | "keptAfterFailure" | "newKeys" | "restartedChildren"> & {
+    forkFrom?: number | undefined;
+  },
 ): string[] {
-  // An older node sends none.
-  const names = [...new Set(run.keptAfterFailure?.map((key) => rowName(operationName(key))))];
-  const more = names.length > KEPT_SHOWN_MAX ? ` and ${names.length - KEPT_SHOWN_MAX} more` : "";
-  const kept = `Kept from after the failure, and not run again: ${names.slice(0, KEPT_SHOWN_MAX).join(", ")}${more}`;
-  const advice = `To replace this fork: raftwork fork ${quoted(run.workflowId)} --from ${run.forkFrom}`;
-  return [...(names.length > 0 ? [kept] : []), ...(run.forkFrom === undefined ? [] : [advice])];
+  // An older node sends none of the lists.
+  const line = (title: string, keys: readonly string[] = []): string[] => {
+    const names = [...new Set(keys.map((key) => rowName(operationName(key))))];
+    const more = names.length > KEPT_SHOWN_MAX ? ` and ${names.length - KEPT_SHOWN_MAX} more` : "";
+    return names.length === 0
+      ? []
+      : [`${title}: ${names.slice(0, KEPT_SHOWN_MAX).join(", ")}${more}`];
+  };
+  const advice = `To see what a new fork in its place would repeat: raftwork fork ${quoted(run.workflowId)} --from ${run.forkFrom} --dry-run`;
+  return [
+    ...line("Kept from after the failure, and not run again", run.keptAfterFailure),
+    ...line("Run again with a new idempotency key", run.newKeys),
+    ...line("Children that may have started over, and repeated their steps", run.restartedChildren),
+    ...(run.forkFrom === undefined ? [] : [advice]),
+  ];
 }
 
 /** Says what a run with a parked step holds up; "" if nothing. */

@@ -36,6 +36,11 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async (ctx) => {
   const retry = { initialInterval: "1d", maximumInterval: "1d", maximumAttempts: 9 } as const;
   await ctx.step("fail", () => Promise.reject(new Error("down")), { retry });
 });
+const parking = defineWorkflow({ name: "parking", version: 1 }, async (ctx) => {
+  const retry = { maximumAttempts: 1, whenExhausted: "park" } as const;
+  for (;;)
+    await ctx.step("fail", () => Promise.reject(new Error("down")), { retry }).catch(() => {});
+});
 const asking = defineWorkflow({ name: "asking", version: 1 }, async (ctx) => {
   const approvals = await ctx.replicatedVar<object>("approvals", {
     a: { toolName: "buy", toolCallId: "0" },
@@ -290,6 +295,22 @@ const CHANGES: readonly Case[] = [
     meanwhile: () => node.sleep("1s"),
     after: ["RunStart,StepAttemptFailed,Resume,StepAttemptFailed"],
   },
+  ...(["retry", "complete", "fail"] as const).map(
+    (action): Case => ({
+      name: `${action} of a step that is parked again at the repeat`,
+      method: "settleStep",
+      routes: [`POST /runs/{id}/steps/{step}/${action}`],
+      before: "parking",
+      call: (id) =>
+        action === "retry"
+          ? client.getRun(id).retry({ step: "fail" })
+          : client.getRun(id)[`${action}Step`]("fail"),
+      meanwhile: () => node.sleep("1s"),
+      after: [
+        `RunStart,StepAttemptFailed,${action === "retry" ? "Resume" : "Checkpoint"},StepAttemptFailed`,
+      ],
+    }),
+  ),
   {
     name: "discard",
     routes: ["POST /runs/{id}/discard"],
@@ -557,7 +578,7 @@ describe("with a lost response", () => {
     } as const;
     client = await ClientRuntime.open(
       mode,
-      { workflows: [open, short, broken, failing, asking, queued, stuck] },
+      { workflows: [open, short, broken, failing, parking, asking, queued, stuck] },
       (fetch) => {
         direct = fetch;
         return lossy;

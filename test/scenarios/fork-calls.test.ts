@@ -113,7 +113,7 @@ describeModes(MODES, (mode, test) => {
     const story = new Story("check ada");
     await using runtime = await story.fail(mode, payroll(story));
     const blockedBy = await story.repair();
-    expect(blockedBy).toMatch(/^ForkMismatchError: .*step:pay#0.*from: 1 .*ctx\.map/);
+    expect(blockedBy).toMatch(/^ForkMismatchError: .*step:pay#0.*--from 1 --dry-run.*ctx\.map/);
     await runtime.restart();
     expect((await runtime.getRun("w").describe()).blockedBy).toBe(blockedBy);
     expect(story.text).toBe("check bob, pay bob, check cyd, pay cyd, check ada");

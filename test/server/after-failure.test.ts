@@ -139,7 +139,7 @@ test("blocked forks count as failed again, refuse a retry, and are forked as a c
   expect(await repair({ do: "retry" })).toMatchObject({
     done: 0,
     refused: 2,
-    refusal: expect.stringContaining("Fork with from: 1"),
+    refusal: expect.stringContaining("--from 1 --dry-run"),
   });
   const { body } = await served.post("/forks/preview", { cause: cause.id });
   expect(body).toMatchObject({ runs: 2, refused: 0 });

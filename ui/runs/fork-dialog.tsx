@@ -136,7 +136,7 @@ function textsOf(
   }
   if (forkFrom !== undefined) {
     const text =
-      "This fork is blocked, because a kept result may belong to another call. A new fork replaces it, and may be blocked again if it keeps the same results.";
+      "This fork is blocked, because it has left the path of the old run. A new fork replaces it, and may be blocked again if it keeps the same results.";
     return { title: `Fork ${workflowId} again?`, verb: "Fork again", text };
   }
   const text =

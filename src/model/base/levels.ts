@@ -76,4 +76,6 @@ export const LEVELS = {
   unknownMessages: 6,
   /** `RunContinueAsNew.owed`, for which a run needs attention. */
   leftSagas: 6,
+  /** `keptKeys`, `newKeys` and `restartedChildren` of a fork, and a seed for its first turn. Older members would not store or use them. */
+  forkKeys: 6,
 } as const;

@@ -137,9 +137,15 @@ export interface ForkInheritance {
   readonly undone: readonly string[];
   /** @defaultValue kept results are not checked */
   readonly checks?: ForkChecks | undefined;
+  /** Steps that keep their idempotency keys in later forks too, because an attempt had no answer. This and the next two need `LEVELS.forkKeys`. */
+  readonly keptKeys?: readonly string[] | undefined;
+  /** Steps that had an attempt, and get new idempotency keys. */
+  readonly newKeys?: readonly string[] | undefined;
+  /** Children that may start over and repeat steps, although the caller has not chosen that. */
+  readonly restartedChildren?: readonly string[] | undefined;
 }
 
-/** Until the function consumes the event `before`, it uses the random seed of this run. */
+/** Until the function consumes the event `before`, it uses the random seed of this run. 0 stands for the turn of the start alone. */
 export interface EarlierSeed {
   readonly before: number;
   readonly runId: Uint8Array;
@@ -468,6 +474,9 @@ function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkIn
       ? { afterFailure: choice(AFTER_FAILURE, wire.afterFailure, field) }
       : null),
     ...(wire.checks ? { checks: checksFromWire(wire.checks) } : null),
+    ...(wire.keptKeys?.length ? { keptKeys: wire.keptKeys } : null),
+    ...(wire.newKeys?.length ? { newKeys: wire.newKeys } : null),
+    ...(wire.restartedChildren?.length ? { restartedChildren: wire.restartedChildren } : null),
   };
 }
 

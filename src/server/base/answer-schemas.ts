@@ -248,6 +248,8 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   ),
   unconsumedSignals: v.array(v.object({ name: v.string(), index: v.number(), time: v.number() })),
   keptAfterFailure: v.array(v.string()),
+  newKeys: v.optional(v.array(v.string())),
+  restartedChildren: v.optional(v.array(v.string())),
   stack,
   parent: v.nullable(v.object(runName)),
   ancestors: v.array(v.object(runName)),

@@ -42,6 +42,9 @@ const FORK_FROM_START: ForkRequest = {
   children: "restart",
 };
 
+/** Number of the caught failures of one run that a preview lists. */
+const CAUGHT_MAX = 5;
+
 const NO_COUNTS = {
   runs: 0,
   handledChildren: 0,
@@ -56,14 +59,15 @@ const steps = v.pipe(
   ),
   v.readonly(),
 );
+const keys = v.pipe(v.array(v.object({ workflowId: v.string(), key: v.string() })), v.readonly());
 const previewAnswer: v.GenericSchema<ForkPreviewAnswer> = v.object({
   runs: v.number(),
   repeated: steps,
   keptAfterFailure: v.optional(steps),
   newKeys: v.optional(steps),
-  owed: v.optional(
-    v.pipe(v.array(v.object({ workflowId: v.string(), key: v.string() })), v.readonly()),
-  ),
+  owed: v.optional(keys),
+  caught: v.optional(keys),
+  restartedChildren: v.optional(steps),
   isComplete: v.boolean(),
   failureHandlers: v.number(),
   handledChildren: v.number(),
@@ -121,7 +125,7 @@ export const forkPreviewRoutes: readonly Route[] = [
     answers: { 200: previewAnswer },
     handle: async (call) => {
       const { node, view, abortSignal } = call;
-      const { cause, runs: listed = [], children = "restart", afterFailure } = call.body;
+      const { cause, runs: listed = [], children, afterFailure } = call.body;
       if (cause !== undefined) checkCauseVisible(call, cause);
       for (const { workflowId } of listed) assertWellFormed(workflowId, "runs: workflowId");
       const names =
@@ -166,7 +170,9 @@ class Preview {
   readonly #repeated: StepCounts = new Map();
   readonly #kept: StepCounts = new Map();
   readonly #newKeys: StepCounts = new Map();
+  readonly #restarted: StepCounts = new Map();
   readonly #owed: OwedStep[] = [];
+  readonly #caught: OwedStep[] = [];
   /** A child may be listed beside its parent, and is forked once. */
   readonly #visited = new Set<string>();
   #isComplete = true;
@@ -182,6 +188,8 @@ class Preview {
       keptAfterFailure: [...this.#kept.values()],
       newKeys: [...this.#newKeys.values()],
       owed: this.#owed.slice(0, NAMES_MAX),
+      ...(this.#caught.length > 0 && { caught: this.#caught.slice(0, NAMES_MAX) }),
+      ...(this.#restarted.size > 0 && { restartedChildren: [...this.#restarted.values()] }),
       isComplete: this.#isComplete && this.#owed.length <= NAMES_MAX,
       ...this.#counts,
     };
@@ -210,6 +218,8 @@ class Preview {
     for (const key of plan.afterFailure) this.#count(this.#kept, run, key);
     for (const key of plan.newKeys) this.#count(this.#newKeys, run, key);
     for (const key of plan.owed) this.#owed.push({ workflowId, key });
+    for (const key of plan.caught.slice(0, CAUGHT_MAX)) this.#caught.push({ workflowId, key });
+    for (const key of plan.restartedChildren) this.#count(this.#restarted, run, key);
     const restarted = new Set(repeated.filter(isChildKey));
     if (restarted.size + openChildren.length === 0) return;
     const family = new Children(node);

@@ -229,10 +229,10 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
   const { reader } = node.core.group;
   const hasFailed = summary.status === "failed" || summary.status === "timedOut";
   const source = hasFailed ? reader.findRun(summary.workflowId, summary.runNumber) : undefined;
-  const mismatch = summary.waitingFor === "blocked" ? reader.mismatchOf(summary) : null;
+  const forkFrom = summary.waitingFor === "blocked" ? reader.replacementOf(summary) : null;
   return {
     ...summary,
-    ...(mismatch && { forkFrom: mismatch.from }),
+    ...(forkFrom !== null && { forkFrom }),
     ...(source?.forkedTo && { resumedAs: source.forkedTo }),
     ...(isHeld && { isHeld }),
     isNewest: reader.isNewest(runStatus),

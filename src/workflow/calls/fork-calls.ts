@@ -59,6 +59,7 @@ import {
   checkCopy,
   checkOtherForks,
   checkSuccessor,
+  childrenThatRepeat,
   isRepaired,
   relativesOf,
 } from "./fork-relatives.ts";
@@ -101,7 +102,7 @@ type PrepareOptions = Pick<
 
 /** Starts a run with events of another one. */
 export async function forkRun(
-  { target, ...request }: ForkRequest & { readonly target: RunTarget },
+  { target, ...asked }: ForkRequest & { readonly target: RunTarget },
   bounds: CallBounds,
   options: ForkCallOptions & {
     readonly forks: Set<PendingFork>;
@@ -110,6 +111,7 @@ export async function forkRun(
   },
 ): Promise<RunName> {
   const from = options.scheduler.now();
+  const request = withNamedFailure(asked);
   await options.caughtUp();
   const { machine } = options.applyLoop;
   const workflowId = request.workflowId ?? target.workflowId;
@@ -153,7 +155,9 @@ export async function forkRun(
       }
       const forked = await proposeFork({ ...prepared, command }, { ...bounds, timeoutMs }, options);
       // Number 0 stands for a stale plan. The deadline of the proposal ends the loop.
-      if (forked.runNumber > 0) return forked;
+      if (forked.runNumber === 0) continue;
+      logRepeats(prepared.command, options.logger);
+      return forked;
     }
   };
   const pending = { workflowId: run.workflowId, above, done: fork() };
@@ -161,8 +165,34 @@ export async function forkRun(
   return pending.done.finally(() => options.forks.delete(pending));
 }
 
+type Request = ForkRequest & { readonly failure?: string | undefined };
+
+/** With `afterFailure`, `from` names the failure that a fork without `from` would have to find. */
+function withNamedFailure(request: ForkRequest): Request {
+  const { from, afterFailure } = request;
+  const isNamed = typeof from === "string" && afterFailure !== undefined;
+  return isNamed ? { ...request, from: null, failure: from } : request;
+}
+
+/** Logs what may happen twice. */
+function logRepeats({ workflowId, start }: RunFork, logger: Logger): void {
+  const { newKeys = [], restartedChildren = [] } = start.forkedFrom.inherited ?? {};
+  const warn = (keys: readonly string[], message: string): void => {
+    if (keys.length > 0) logger.warn({ workflowId, keys: keys.slice(0, LOGGED_KEYS_MAX) }, message);
+  };
+  warn(newKeys, "a fork runs failed steps with new idempotency keys");
+  warn(
+    restartedChildren,
+    'a fork may start children over, which repeats their completed steps; pass children: "resume" or "restart"',
+  );
+}
+
+const LOGGED_KEYS_MAX = 20;
+
 /** What a fork would do, by operation key. */
-export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailure"> {
+export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailure" | "caught"> {
+  /** The children that may start over and repeat steps, if the caller has not chosen that. */
+  readonly restartedChildren: readonly string[];
   /** The steps that failed or did not end, and run again under a new idempotency key. */
   readonly newKeys: readonly string[];
   /** The compensations that have failed, and that it does not retry. */
@@ -178,9 +208,10 @@ export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailu
 /** Plans a fork and starts nothing. @throws {ForkRefusedError} @throws {WorkflowAlreadyStartedError} */
 export async function previewFork(
   run: RunView,
-  request: ForkRequest,
+  asked: ForkRequest,
   options: PrepareOptions,
 ): Promise<ForkRepeats> {
+  const request = withNamedFailure(asked);
   const workflowId = request.workflowId ?? run.workflowId;
   if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
   else if (options.applyLoop.machine.activeRun(workflowId) !== undefined)
@@ -193,7 +224,7 @@ export async function previewFork(
     options,
   );
   const start = options.reader.eventAt(run, 0)?.command;
-  const { onFailure, forkedFrom } = start?.type === "RunStart" ? start : {};
+  const { onFailure } = start?.type === "RunStart" ? start : {};
   const isHandled =
     run.status !== "running" &&
     onFailure !== undefined &&
@@ -201,20 +232,14 @@ export async function previewFork(
     startsHandler(run.status, options.reader.lastCommand(run));
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const ended = new Set(taken.filter(({ type }) => type === "Checkpoint").map(({ key }) => key));
-  const failed = events.filter((event) => event.isStep && hasFailed(event)).map(({ key }) => key);
   const repeated = repeatedKeys(events, plan);
-  for (const key of repeated) ended.add(key);
-  const ownerBefore = keyOwnerIn(forkedFrom?.inherited?.keyOwners ?? []);
-  const ownerAfter = keyOwnerIn(command.start.forkedFrom.inherited?.keyOwners ?? []);
-  const isNew = (key: string): boolean =>
-    Buffer.compare(ownerBefore(key) ?? run.runId, ownerAfter(key) ?? command.start.runId) !== 0;
-  const tried = new Set([...failed, ...(run.startedSteps ?? [])]);
-  const newKeys = [...tried].filter((key) => !ended.has(key) && isNew(key));
+  const { newKeys = [], restartedChildren = [] } = command.start.forkedFrom.inherited ?? {};
   const owed = owedCompensations(taken).flatMap(({ key }) => (ended.has(key) ? [key] : []));
-  const { openChildren, afterFailure } = plan;
+  const { openChildren, afterFailure, caught } = plan;
   const isPassedOn = levelOfAll(options.applyLoop.machine.members().members) >= LEVELS.forkChecks;
   const forChildren = isPassedOn ? request.afterFailure : undefined;
-  return { repeated, openChildren, afterFailure, newKeys, owed, isHandled, forChildren };
+  const lists = { repeated, openChildren, afterFailure, caught, newKeys, restartedChildren, owed };
+  return { ...lists, isHandled, forChildren };
 }
 
 /**
@@ -224,7 +249,7 @@ export async function previewFork(
 export async function childFork(
   workflowId: string,
   afterFailure: ForkRequest["afterFailure"],
-  options: PrepareOptions,
+  options: PrepareOptions & Pick<ForkCallOptions, "logger">,
 ): Promise<RunFork | null> {
   const run = options.applyLoop.machine.findRun(workflowId);
   if (run === undefined || run.status === "running" || run.status === "completed") return null;
@@ -232,6 +257,7 @@ export async function childFork(
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
   const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
   const level = levelOfAll(options.applyLoop.machine.members().members);
+  logRepeats(prepared.command, options.logger);
   return forkAt(prepared, Math.max(level, LEVELS.forkInheritance));
 }
 
@@ -268,9 +294,10 @@ interface PlannedFork {
   readonly start: RunStart;
   readonly events: readonly EventSummary[];
   readonly plan: ForkPlan;
-  readonly request: ForkRequest & Pick<RunFork, "workflowId" | "requestId">;
+  readonly request: Request & Pick<RunFork, "workflowId" | "requestId">;
   readonly runId: Uint8Array;
   readonly hasSameInput: boolean;
+  readonly restartedChildren: readonly string[];
 }
 
 async function prepareFork(
@@ -309,13 +336,18 @@ async function prepareFork(
     dismissedAt,
     events,
     checks,
+    keptKeys: start.forkedFrom?.inherited?.keptKeys,
     copiedThrough,
     repaired,
     answeredBefore,
   };
-  const plan = planFork(source, { ...(isInHistory ? asked : request), hasSameInput });
-  const runId = options.ids.id16();
-  const command = commandOf({ run, start, events, plan, request, runId, hasSameInput }, options);
+  const level = levelOfAll(options.applyLoop.machine.members().members);
+  const placeMin = level >= LEVELS.forkKeys ? 1 : 2;
+  const plan = planFork(source, { ...(isInHistory ? asked : request), hasSameInput, placeMin });
+  const isUntold = isDefault && request.children === undefined;
+  const restartedChildren = isUntold ? await childrenThatRepeat(source, plan, options) : [];
+  const planned = { run, start, events, plan, request, hasSameInput, restartedChildren };
+  const command = commandOf({ ...planned, runId: options.ids.id16() }, options);
   const keepsOutcomes = plan.kept.some(({ type, key }) => key !== "" && type !== "ChildEnded");
   const wasCutOff =
     run.status === "terminated" ||
@@ -335,6 +367,7 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
   const { run, start, events, request, runId } = planned;
   const { workflowId, requestId } = request;
   const { place, kept, openChildren } = planned.plan;
+  const inherited = inheritance(planned);
   const forkStart: RunFork["start"] = {
     ...startAgain(start, request, options),
     workflowId,
@@ -345,8 +378,8 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
       runNumber: run.runNumber,
       runId: run.runId,
       copiedThrough: place - 1,
-      dice: randomBefore(place - 1, start),
-      inherited: inheritance(planned),
+      dice: seedsOf(planned),
+      inherited: { ...inherited, newKeys: newKeysOf(planned, inherited) },
     },
   };
   const formerPlace = start.place ?? start.formerPlace;
@@ -405,6 +438,7 @@ function forkAt(
   knownLevel: number,
 ): RunFork {
   if (knownLevel < LEVELS.forkRelatives) command = { ...command, relatives: undefined };
+  if (knownLevel < LEVELS.forkKeys) command = withoutKeyLists(command);
   const { kept, openChildren = [] } = command;
   // Copied and kept events need the rules under which they were made.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
@@ -438,6 +472,31 @@ function forkAt(
     kept: [...kept, ...rangesOf(ends)],
     openChildren: [...open],
   };
+}
+
+function withoutKeyLists({ start, ...command }: RunFork): RunFork {
+  const lists = { keptKeys: undefined, newKeys: undefined, restartedChildren: undefined };
+  const inherited = start.forkedFrom.inherited && { ...start.forkedFrom.inherited, ...lists };
+  return { ...command, start: { ...start, forkedFrom: { ...start.forkedFrom, inherited } } };
+}
+
+/** Returns the steps that failed or did not end, and run again under another idempotency key. */
+function newKeysOf(
+  { run, start, events, plan, runId }: PlannedFork,
+  { keyOwners }: ForkInheritance,
+): string[] {
+  const taken = [...events.slice(0, plan.place), ...plan.kept].filter(
+    ({ type }) => type === "Checkpoint",
+  );
+  const ended = new Set([...taken.map(({ key }) => key), ...repeatedKeys(events, plan)]);
+  const failed = events.filter((event) => event.isStep && hasFailed(event)).map(({ key }) => key);
+  const ownerBefore = keyOwnerIn(start.forkedFrom?.inherited?.keyOwners ?? []);
+  const ownerAfter = keyOwnerIn(keyOwners);
+  const isNew = (key: string): boolean =>
+    Buffer.compare(ownerBefore(key) ?? run.runId, ownerAfter(key) ?? runId) !== 0;
+  return [...new Set([...failed, ...(run.startedSteps ?? [])])].filter(
+    (key) => !ended.has(key) && isNew(key),
+  );
 }
 
 /**
@@ -502,6 +561,8 @@ function inheritance(planned: PlannedFork): ForkInheritance {
   ];
   return {
     ...links,
+    keptKeys: keepsKeys ? plan.keptKeys.filter((key) => !renewed.has(key)) : [],
+    restartedChildren: planned.restartedChildren,
     keyOwners: [
       ...(keepsKeys ? owners.filter(({ path }) => !renewed.has(path)) : []),
       ...plan.renewed
@@ -584,9 +645,12 @@ function delayIn(copied: readonly EventSummary[], start: RunStart): number | und
   return isLater ? (start.startDelayMs ?? 1) : undefined;
 }
 
-/** Returns the runs that seeded the function's random numbers for the events through `copiedThrough`. */
-function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierSeed[] {
-  if (copiedThrough === 0) return [];
+/** Returns the runs that seeded the function's random numbers before the fork point. */
+function seedsOf({ plan: { place, skipsAttempts }, start }: PlannedFork): EarlierSeed[] {
+  const { runId, forkedFrom } = start;
+  if (place === 1 && !skipsAttempts) return [];
+  // The turn that called the failed step keeps its values, which a service may have seen. That turn ends at the fork's Resume.
+  const copiedThrough = skipsAttempts && place > 1 ? place : place - 1;
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
   const next = forkedFrom?.dice[earlier.length] ?? { runId };
   return [...earlier, { before: copiedThrough, runId: next.runId }];

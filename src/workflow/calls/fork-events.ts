@@ -10,7 +10,7 @@ import {
   type Failure,
   type RunStart,
 } from "../../model/commands/command.ts";
-import { isGivenUp } from "../../model/failure.ts";
+import { attemptsIn, isGivenUp, isUnanswered } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { isUndefinedPayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
@@ -42,6 +42,12 @@ export interface EventSummary {
   readonly startedAt: number;
   /** The error of the operation, or the one that ended the run. */
   readonly failure: Failure | null;
+  /** Number of the attempt that this event ends with a failure; 0 if there is none, or it is not recorded. */
+  readonly attempt: number;
+  /** True for a failure of a step after which its effect may stand. */
+  readonly isUnanswered: boolean;
+  /** True for a failed attempt with a heartbeat, which the next attempt gets. */
+  readonly hasHeartbeat: boolean;
   /** Status of an ended child, outcome of a call to another run, "patched" for a marker that was true, or "refused" for a validator that threw; otherwise null. */
   readonly outcome: string | null;
   /** Name of a signal or an update; otherwise empty. */
@@ -98,6 +104,7 @@ export function summarize(
     time,
     startedAt: (command.type === "Checkpoint" ? command.calledAtMs : undefined) ?? time - tookMs,
     failure: failureIn(end ?? command),
+    ...failedAttemptIn(command),
     outcome: outcomeIn(command),
     name: command.type === "Signal" || command.type === "Update" ? command.name : "",
     request: isUpdate ? command.requestId.join() : "",
@@ -128,6 +135,18 @@ function outcomeIn(command: Command): string | null {
   if (isPatchKey(key)) return answerOf(key, outcome) === false ? null : "patched";
   const isVerdict = VERDICT.test(key) && outcome.type === "value";
   return isVerdict && !isUndefinedPayload(outcome.payload) ? "refused" : null;
+}
+
+function failedAttemptIn(
+  command: Command,
+): Pick<EventSummary, "attempt" | "isUnanswered" | "hasHeartbeat"> {
+  if (command.type === "StepAttemptFailed") {
+    const { attempt, failure, lastHeartbeat } = command;
+    return { attempt, isUnanswered: isUnanswered(failure), hasHeartbeat: !!lastHeartbeat?.length };
+  }
+  const failure = command.type === "Checkpoint" ? failureIn(command) : null;
+  const attempt = failure === null ? 0 : attemptsIn(failure);
+  return { attempt, isUnanswered: failure !== null && isUnanswered(failure), hasHeartbeat: false };
 }
 
 function failureIn(command: Command): Failure | null {

@@ -46,6 +46,8 @@ export interface ForkSource {
   readonly dismissedAt?: number | undefined;
   /** Its own checks, if it is a fork. */
   readonly checks?: ForkChecks | undefined;
+  /** The steps whose idempotency keys it has kept, if it is a fork. */
+  readonly keptKeys?: readonly string[] | undefined;
 }
 
 /** Where a fork resumes, and with what. */
@@ -57,6 +59,12 @@ export interface ForkPlan {
   readonly openChildren: readonly string[];
   /** Keys, and paths of scopes, whose steps failed or were undone. */
   readonly renewed: readonly string[];
+  /** Keys of the steps that may have had their effect, and keep their idempotency keys. */
+  readonly keptKeys: readonly string[];
+  /** True if the attempts of the failed step are not copied. The fork's call of it still gets the old random values. */
+  readonly skipsAttempts: boolean;
+  /** Keys of the steps that failed before the function threw an error of its own. They fail again in the fork. */
+  readonly caught: readonly string[];
   /** Paths of the sagas that the old run began to undo after the fork point, if the fork finishes its clean-up. */
   readonly undone: readonly string[];
   /** Key of the last kept effect before the failure. */
@@ -69,6 +77,10 @@ export interface ForkPlan {
 
 type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children" | "afterFailure"> & {
   readonly hasSameInput: boolean;
+  /** Key of the operation whose failure the fork repairs, if the caller has named it. */
+  readonly failure?: string | undefined;
+  /** The lowest fork point that leaves out a step's attempts. */
+  readonly placeMin: number;
 };
 
 /** The result of reading the outcomes around a fork point. */
@@ -95,7 +107,9 @@ const SLEEP = /(?:^|\/)sleep#\d+$/;
  */
 export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const { workflowId, events } = source;
-  const resumed = resumption(source, choices);
+  const found = resumption(source, choices);
+  const isAtIndex = typeof choices.from === "number" || found.retried !== undefined;
+  const resumed = isAtIndex ? found : { ...found, place: beforeAttempts(events, found, choices) };
   const { place, retried, failedAt = 0, undone = [], afterFailure = [] } = resumed;
   const from = retried === undefined ? choices.from : null;
   const { kept, openChildren } = keptEvents(source, { ...choices, from }, resumed);
@@ -114,14 +128,71 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
     throw new ForkRefusedError({ ...refused, events: count, eventsMax: FORK_EVENTS_MAX });
   const { failed, unknown } =
     from === null ? unfinishedSteps(source, resumed) : { failed: [], unknown: [] };
-  const renewed = [...(resumed.renewed ?? []), ...failed];
+  const unanswered = from === null ? unansweredSteps(source) : new Set<string>();
+  const renewed = [...(resumed.renewed ?? []), ...failed.filter((key) => !unanswered.has(key))];
+  const keptKeys = [...new Set([...unanswered, ...unknown])];
+  const hasThrown = from === null && source.status === "failed" && choices.failure === undefined;
+  const caught = hasThrown && failurePosition(source) === null ? caughtBefore(events, place) : [];
   const retracesUntil = kept.findLast(
     (one) => one.seq < (resumed.failedAt ?? Infinity) && isEffect(one),
   )?.key;
   const isChosen = choices.afterFailure !== undefined || from !== null;
   const failedKey = events[failedAt]?.key ?? "";
   const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen, failedKey });
-  return { place, kept, openChildren, renewed, undone, retracesUntil, afterFailure, checks };
+  const keys = { renewed, keptKeys, caught, skipsAttempts: place < found.place };
+  return { place, kept, openChildren, undone, retracesUntil, afterFailure, checks, ...keys };
+}
+
+/** Moves the fork point from a step's failure to before its attempts, if nothing lies between them, so that a fix may add a step there. */
+function beforeAttempts(
+  events: readonly EventSummary[],
+  { place, keeps }: Resumption,
+  { placeMin }: Choices,
+): number {
+  const isRepeated = (event: EventSummary): boolean =>
+    event.type === "Checkpoint" && hasFailed(event) && !isCompensation(event) && !keeps(event);
+  const repeated = new Set(
+    events
+      .slice(place)
+      .filter(isRepeated)
+      .map(({ key }) => key),
+  );
+  let first = place;
+  for (; first > placeMin; first -= 1) {
+    const { type, key = "", hasHeartbeat } = events[first - 1] ?? {};
+    if (type !== "StepAttemptFailed" || !repeated.has(key) || hasHeartbeat) break;
+  }
+  return first;
+}
+
+function caughtBefore(events: readonly EventSummary[], place: number): string[] {
+  const failures = events
+    .slice(0, place)
+    .filter((event) => isFailure(event) && !isCompensation(event));
+  return failures.map(({ key }) => key);
+}
+
+/** True for the end of a step or a child that has failed. */
+function isFailure(event: EventSummary): boolean {
+  return (
+    (event.type === "ChildEnded" || (event.type === "Checkpoint" && event.isStep)) &&
+    hasFailed(event)
+  );
+}
+
+/** Returns the steps without a result of which an attempt, in this run or one before it, ended without the service's answer. */
+function unansweredSteps({ events, keptKeys = [], copiedThrough }: ForkSource): Set<string> {
+  const steps = new Set(keptKeys);
+  const attempts = new Map<string, number>();
+  for (const event of events) {
+    const { seq, key, attempt, isUnanswered } = event;
+    // An attempt that was lost with its node has no event.
+    const hasGap = attempt > (attempts.get(key) ?? 0) + 1;
+    if (attempt > 0) attempts.set(key, attempt);
+    if (isEffect(event)) steps.delete(key);
+    else if (isUnanswered || (hasGap && seq > copiedThrough && !event.isForeign)) steps.add(key);
+  }
+  return steps;
 }
 
 /** Returns the events from the fork point on that the fork receives, and the children that are open after them. @throws {ForkRefusedError} */
@@ -252,7 +323,8 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
   const retried = owed.find(({ key }) => key === from);
   if (retried !== undefined) return { ...finishCleanUp(source, retried), retried };
   if (from !== null) return { place: chosenPosition(source, from), keeps: () => false };
-  const cause = failurePosition(source);
+  const cause =
+    choices.failure === undefined ? failurePosition(source) : namedFailure(source, choices.failure);
   const failedAt = cause ?? defaultPosition(source);
   const sagas = undoneSagas(events);
   const handled = cause === null ? new Set<number>() : handledElsewhere(events, cause);
@@ -438,8 +510,8 @@ function isOutcome({ type, key, isStep, isGate }: EventSummary): boolean {
 }
 
 /**
- * Sorts the steps that had an attempt and run again by how the last one ended. One that `failed` needs a new idempotency key, or a service
- * would return the old error. One whose outcome is `unknown` needs its old key, or its effect could be doubled.
+ * Sorts the steps that had an attempt and run again by how the last one ended. One that `failed` needs a new idempotency key if all its
+ * attempts were answered, or a service would return the old error. One whose outcome is `unknown` may still be running.
  */
 function unfinishedSteps(
   { events, copiedThrough, startedSteps = [] }: ForkSource,
@@ -481,6 +553,18 @@ function chosenPosition(source: ForkSource, from: string | number): number {
   // Fork at the failure, so that what succeeded during its attempts is not repeated.
   const failed = events[failurePosition(source) ?? first.seq];
   return failed?.key === first.key && failed.type !== "ChildEnded" ? failed.seq : first.seq;
+}
+
+/** Returns the seq of the failure that the caller names. @throws {InvalidArgumentError} */
+function namedFailure({ events }: ForkSource, from: string): number {
+  const failed = events.find(
+    (event) => [from, `${from}#0`].includes(event.key) && isFailure(event),
+  );
+  if (failed !== undefined) return failed.seq;
+  const known =
+    caughtBefore(events, events.length).slice(0, LISTED_KEYS_MAX).join(", ") || "none has";
+  const expected = `with afterFailure, the key of a step or a child that has failed (${known})`;
+  throw new InvalidArgumentError({ field: "fork.from", expected, found: JSON.stringify(from) });
 }
 
 /** Returns where a run failed or stopped that no operation made fail. */

@@ -3,11 +3,13 @@
 import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
+import { isChildKey } from "../../model/base/operation-key.ts";
 import type { ForkOrigin } from "../../model/commands/command.ts";
 import { RUN_FLAGS } from "../../model/run-record.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
+import { type ForkPlan, type ForkSource, repeatedKeys } from "./fork-plan.ts";
 import type { RunReader } from "./run-reader.ts";
 
 interface RelativesOptions {
@@ -15,9 +17,9 @@ interface RelativesOptions {
   readonly reader: RunReader;
 }
 
-/** Returns a fork that is blocked by a mismatch as the next fork sees it, which terminates it. Any other run is returned as it is. */
+/** Returns a fork that does not fit its history as the next fork sees it, which terminates it. Any other run is returned as it is. */
 export function asReplaced(run: RunView, { reader }: RelativesOptions): RunView {
-  return run.status === "running" && reader.mismatchOf(run)
+  return run.status === "running" && reader.replacementOf(run) !== null
     ? { ...run, status: "terminated" }
     : run;
 }
@@ -168,6 +170,28 @@ async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
   return (
     (fork.startedSteps?.length ?? 0) > 0 || own.some((event) => isEffect(event) || isUnknown(event))
   );
+}
+
+/** Returns the keys of the children that a fork may start over, except those that are known to have completed no step. */
+export async function childrenThatRepeat(
+  { events, repaired }: ForkSource,
+  plan: ForkPlan,
+  { applyLoop, reader }: RelativesOptions,
+): Promise<string[]> {
+  const ends = new Map(
+    events.filter(({ type }) => type === "ChildEnded").map((end) => [end.key, end]),
+  );
+  const keys: string[] = [];
+  for (const key of [...repeatedKeys(events, plan).filter(isChildKey), ...plan.openChildren]) {
+    const { childEnd: end, outcome } = ends.get(key) ?? {};
+    // A child that has completed runs again only if it was undone.
+    if (outcome === "completed" || repaired.has(key)) continue;
+    const child =
+      end && "workflowId" in end ? applyLoop.machine.findRun(end.workflowId) : undefined;
+    const own = child?.runNumber === 1 && (await readSourceHistory(child, reader)).events;
+    if (own === false || own.some(isEffect)) keys.push(key);
+  }
+  return keys;
 }
 
 /** True for the end of a child that has been forked since, under its own workflow id. */

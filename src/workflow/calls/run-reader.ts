@@ -14,7 +14,11 @@ import type {
 import { historyEvent, originOfFork } from "../../api/history-view.ts";
 import { decodeMetadata } from "../../api/metadata.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
-import { ForkMismatchError, WorkflowNotFoundError } from "../../errors/index.ts";
+import {
+  ForkMismatchError,
+  NonDeterminismError,
+  WorkflowNotFoundError,
+} from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
@@ -28,6 +32,7 @@ import type { RunStart } from "../../model/commands/command.ts";
 import {
   type Command,
   DEAD_LETTERS_KEY,
+  type ForkInheritance,
   INHERITED_CHILD_PREFIX,
   QUEUE_SLOT_KEY,
   type QueueEntry,
@@ -162,6 +167,16 @@ export class RunReader {
     return isInstance(error, ForkMismatchError) ? error : null;
   }
 
+  /** For a fork that is blocked here because it does not fit its history: a `from` that avoids the event. Null for any other run. */
+  replacementOf(run: RunName): number | null {
+    const error = this.blockedBy(run);
+    if (isInstance(error, ForkMismatchError)) return error.from;
+    if (!isInstance(error, NonDeterminismError)) return null;
+    const found = this.findRun(run.workflowId, run.runNumber);
+    const start = found && this.eventAt(found, 0)?.command;
+    return start?.type === "RunStart" && start.forkedFrom !== undefined ? error.historyIndex : null;
+  }
+
   /** Returns one event of a run; undefined if it has been deleted. */
   eventAt(run: RunView, seq: number): RunEvent | undefined {
     const { applyLoop, group } = this.#options;
@@ -271,7 +286,7 @@ export class RunReader {
       unhandledMessages,
       unconsumedSignals,
       ...(isRunning && applyLoop.machine.hold !== null && { isHeld: true }),
-      keptAfterFailure: undecidedKeys(initial?.forkedFrom?.inherited?.checks),
+      ...forkListsOf(initial?.forkedFrom?.inherited),
     };
   }
 
@@ -620,6 +635,17 @@ export class RunReader {
       };
     });
   }
+}
+
+function forkListsOf(
+  inherited: ForkInheritance | undefined,
+): Pick<DescribedRun, "keptAfterFailure" | "newKeys" | "restartedChildren"> {
+  const { checks, newKeys, restartedChildren } = inherited ?? {};
+  return {
+    keptAfterFailure: undecidedKeys(checks),
+    ...(newKeys && { newKeys }),
+    ...(restartedChildren && { restartedChildren }),
+  };
 }
 
 function parkedStepOf({

@@ -142,8 +142,7 @@ export class Delivery {
     const { command } = event;
     switch (command.type) {
       case "RunStart":
-        this.#executor.consume(event);
-        this.#start(command);
+        this.#start(event, command);
         return;
       case "Checkpoint":
       case "UpdateCompleted":
@@ -210,7 +209,8 @@ export class Delivery {
     }
   }
 
-  #start(command: RunStart): void {
+  #start(event: RunEvent, command: RunStart): void {
+    this.#executor.consume(event);
     this.#orBlock(() => {
       this.#call.started(command);
     });

@@ -127,7 +127,7 @@ export class FunctionExecution {
   get earlierRandom(): Uint8Array | null {
     if (this.#earlierRandom.length === 0) return null;
     const { consumedThrough } = this.#executor;
-    return this.#earlierRandom.find(({ before }) => consumedThrough < before)?.runId ?? null;
+    return this.#earlierRandom.find(({ before }) => consumedThrough < (before || 1))?.runId ?? null;
   }
 
   /** Id of the run that made an event, if this run is a fork that took it over and keeps its ids; otherwise null. */

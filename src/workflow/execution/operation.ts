@@ -179,7 +179,7 @@ export interface OperationHooks {
   /** Maps the answer to a call, or the end of a child, to the caller's result. Throws the caller's error. */
   readonly answered?: (event: Sent | ChildEnded) => unknown;
   /** A failure was committed. */
-  readonly failed?: (failure: Failure) => void;
+  readonly failed?: (failure: Failure, operation: Operation) => void;
   /** The operation is cancelled. */
   readonly cancelled?: () => void;
 }
@@ -366,7 +366,7 @@ export class Operation {
   /** @throws {MalformedBytesError} when the committed bytes cannot be decoded; the operation stays pending. */
   settle(outcome: Outcome): void {
     if (outcome.type === "failure") {
-      this.#hooks?.failed?.(outcome.failure);
+      this.#hooks?.failed?.(outcome.failure, this);
       const cancelledBy = this.stoppedBy === null ? null : this.scope.cancelledBy;
       this.reject(cancelledBy ?? cameFrom(errorOf(outcome.failure), this.key));
       return;

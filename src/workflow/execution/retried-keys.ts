@@ -1,5 +1,6 @@
 /**
- * RetriedKeys lets a retried graph node use the idempotency keys of its earlier executions, although its steps are new operations.
+ * RetriedKeys lets a retried graph node use the idempotency keys of its earlier executions, and the results of their children, although
+ * its steps are new operations.
  *
  * Invariant: as in a fork, a step keeps its key unless it has failed with a known outcome or was undone. A key that may have had its
  * effect is not given up for a later failure.
@@ -7,11 +8,21 @@
 import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
 import type { Failure } from "../../model/commands/command.ts";
+import { attemptsIn, isUnanswered } from "../../model/failure.ts";
+import { ownCopy } from "../../util/slab.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { OperationOptions, StepWork } from "./operation.ts";
+import type { Operation, OperationOptions, StepWork } from "./operation.ts";
 
 /** The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. */
-export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]>>;
+export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | CompletedChild>;
+
+/** A child that an earlier execution of a node has seen complete. */
+export interface CompletedChild {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Its encoded last command. */
+  readonly end: Uint8Array;
+}
 
 /** Codes of failures after which the effect may stand: the outcome is unknown, or the result was refused. */
 const MAY_STAND =
@@ -22,8 +33,21 @@ export class RetriedKeys {
   /** By the first segment of the keys of a node's operations. */
   readonly running: Map<string, NodeKeys> = new Map();
 
+  /** Called when the child of an operation has completed. */
+  childCompleted(key: string, child: CompletedChild): void {
+    const [head = ""] = key.split("/", 1);
+    this.running.get(head)?.set(key.slice(head.length), { ...child, end: ownCopy(child.end) });
+  }
+
+  /** Returns the child that the operation with this key takes over; undefined if it starts one. */
+  childOf(key: string): CompletedChild | undefined {
+    const [head = ""] = key.split("/", 1);
+    const known = this.running.get(head)?.get(key.slice(head.length));
+    return known && "end" in known ? known : undefined;
+  }
+
   /** Called before an operation is created. */
-  creating(options: OperationOptions, { runId, fork }: RunExecutor): OperationOptions {
+  creating(options: OperationOptions, { runId, fork, call }: RunExecutor): OperationOptions {
     const { key, work } = options;
     const [head = ""] = key.split("/", 1);
     const keys = this.running.get(head);
@@ -40,10 +64,13 @@ export class RetriedKeys {
     }
     const at = key.slice(head.length);
     const earlier = fork?.renews(key) === true ? undefined : keys.get(at);
-    const keyOf = earlier ?? { runId: keyRunId, key };
+    const keyOf = earlier && "key" in earlier ? earlier : { runId: keyRunId, key };
     keys.set(at, keyOf);
-    const failed = ({ code, cause }: Failure): void => {
-      if (!earlier && !MAY_STAND.test(code) && !MAY_STAND.test(cause?.code ?? "")) keys.delete(at);
+    const failed = (failure: Failure, operation: Operation): void => {
+      if (earlier || MAY_STAND.test(failure.code) || MAY_STAND.test(failure.cause?.code ?? ""))
+        return;
+      const mayStand = isUnanswered(failure) || operation.mayHaveTakenEffect(attemptsIn(failure));
+      if (!mayStand || !call.rules.keepsRetriedWork) keys.delete(at);
     };
     return { ...options, work: { ...work, keyOf }, hooks: { failed } };
   }

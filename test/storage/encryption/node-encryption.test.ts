@@ -181,7 +181,7 @@ test("the rows that are not encrypted have no field for a user's value", () => {
   expect(["WorkflowHead", "RunRecord", "ForkedRun", "RequestRecord"].map(otherThanNumbers)).toEqual(
     [
       [],
-      ["run_id", "workflow_name", "forked_to", "started_steps", "owed"],
+      ["run_id", "workflow_name", "forked_to", "started_steps", "owed", "left_parked"],
       ["workflow_id"],
       ["workflow_id"],
     ],

@@ -102,6 +102,55 @@ export function startChild(
   const field = "ctx.startChild";
   const definition = typeof value === "string" ? null : value;
   if (typeof value === "string") assertWellFormed(value, `${field}: the workflow's name`);
+  const { child, start } = childChoices(calls, options, field);
+  const startArguments = { definition: value, input, options: start, scheduled };
+  const work = startWork(calls, startArguments, { field, child });
+  const name = nameOf(value);
+  const { run, call } = calls.executor;
+  const earlier = takeOverChild(calls, countedAs("child", name), definition);
+  if (earlier !== null) return Promise.resolve(earlier);
+  const operation: Operation = calls.create(countedAs("child", name), {
+    name,
+    work,
+    hooks: {
+      failed: () => {
+        const { cancelledBy } = operation.scope;
+        if (cancelledBy !== null && call.rules.waitsForCleanUp) operation.reject(cancelledBy);
+      },
+      answered: (event) => {
+        const copiedFrom = call.copiedFrom(event);
+        const workflowId =
+          start.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
+        const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
+        const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
+        const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
+        const { ended, knownAt } = awaitChild(calls, operation, {
+          workflowId,
+          runNumber,
+          child,
+          copied,
+        });
+        const { cancelledBy } = operation.scope;
+        if (cancelledBy === null)
+          return new ChildHandle(calls, { definition, workflowId, runNumber, knownAt }, ended);
+        // The scope was cancelled while the child was starting. Wait for the child to clean up.
+        const over = (): never => {
+          throw cancelledBy;
+        };
+        void suppressUnhandled(operation.promise);
+        return ended.then(over, over);
+      },
+    },
+  });
+  return operation.promise as Promise<ChildHandle>;
+}
+
+/** Checks the options of a child. */
+function childChoices(
+  calls: ScopeOperations,
+  options: ChildOptions | undefined,
+  field: string,
+): { child: ChildPolicy; start: InnerStartOptions } {
   const choices = optionsObject(field, options, { known: CHILD_KEYS });
   const { parentClosePolicy, cancellation, keepOnContinueAsNew, ...rest } = choices;
   const child: ChildPolicy = {
@@ -128,39 +177,23 @@ export function startChild(
       ["startNew", "startNewIfFailed", "fail"],
     ),
   };
-  const startArguments = { definition: value, input, options: start, scheduled };
-  const work = startWork(calls, startArguments, { field, child });
-  const name = nameOf(value);
-  const { run, call } = calls.executor;
-  const operation: Operation = calls.create(countedAs("child", name), {
-    name,
-    work,
-    hooks: {
-      failed: () => {
-        const { cancelledBy } = operation.scope;
-        if (cancelledBy !== null && call.rules.waitsForCleanUp) operation.reject(cancelledBy);
-      },
-      answered: (event) => {
-        const copiedFrom = call.copiedFrom(event);
-        const workflowId =
-          start.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
-        const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
-        const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
-        const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const { ended, knownAt } = awaitChild(calls, operation, { workflowId, child, copied });
-        const { cancelledBy } = operation.scope;
-        if (cancelledBy === null)
-          return new ChildHandle(calls, { definition, workflowId, runNumber, knownAt }, ended);
-        // The scope was cancelled while the child was starting. Wait for the child to clean up.
-        const over = (): never => {
-          throw cancelledBy;
-        };
-        void suppressUnhandled(operation.promise);
-        return ended.then(over, over);
-      },
-    },
-  });
-  return operation.promise as Promise<ChildHandle>;
+  return { child, start };
+}
+
+/** In a retried graph node: returns the child that an earlier execution has seen complete in this place; null if there is none. */
+function takeOverChild(
+  calls: ScopeOperations,
+  base: string,
+  definition: AnyWorkflow | null,
+): ChildHandle | null {
+  const { executor, scope } = calls;
+  const child = executor.retriedKeys?.childOf(`${scope.path}${base}#${scope.count(base, 0)}`);
+  if (child === undefined || scope.cancelledBy !== null) return null;
+  scope.count(base);
+  const { workflowId, runNumber, end } = child;
+  const ending = endingOf("completed", decodeCommand(end, { group: 0, index: 0 }));
+  const result = executor.decode(() => unwrapResult(workflowId, ending));
+  return new CompletedChildHandle(calls, { definition, workflowId, runNumber }, result);
 }
 
 /** `ctx.startWorkflow`. */
@@ -218,10 +251,12 @@ function awaitChild(
   { key, name, scope, calledAt }: Operation,
   {
     workflowId,
+    runNumber,
     child,
     copied,
   }: {
     readonly workflowId: string;
+    readonly runNumber: number;
     readonly child: ChildPolicy;
     readonly copied: CopiedChild | null;
   },
@@ -241,6 +276,8 @@ function awaitChild(
         const { cancelledBy } = scope;
         // The child was cancelled as requested.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
+        if (event.status === "completed" && executor.call.rules.keepsRetriedWork)
+          executor.retriedKeys?.childCompleted(key, { workflowId, runNumber, end: event.end });
         const last = decodeCommand(event.end, { group: 0, index: 0 });
         return unwrapResult(workflowId, endingOf(event.status, last));
       },
@@ -517,6 +554,17 @@ class ChildHandle extends OtherRunHandle {
   waitForCompletion(options?: Record<never, never>): Promise<unknown> {
     optionsObject("waitForCompletion of a child", options, { known: [] });
     return this.#ended;
+  }
+}
+
+/** The child has got its messages from the earlier execution. */
+class CompletedChildHandle extends ChildHandle {
+  override signal(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  override cancel(): Promise<void> {
+    return Promise.resolve();
   }
 }
 
