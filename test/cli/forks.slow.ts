@@ -25,7 +25,7 @@ const WARNING =
 async function onTerminal(command: string, ...answers: string[]): Promise<string> {
   const typed = answers.map(
     (answer, at) =>
-      `until [ "$(grep -o keep/repeat out | wc -l)" -gt ${at} ] || [ -e over ]; do sleep 0.05; done; printf '${answer}';`,
+      `until [ "$(grep -oE "keep/repeat|resume/restart" out | wc -l)" -gt ${at} ] || [ -e over ]; do sleep 0.05; done; printf '${answer}';`,
   );
   const user = `${typed.join(" ")} until [ -e over ]; do sleep 0.05; done`;
   const terminal = `script -qefc '${command}' /dev/null > out; code=$?; touch over; cat out; exit $code`;
@@ -54,6 +54,27 @@ test("the answer reaches a resumed child", async () => {
   expect(output).toContain(`${QUESTION}repeat\na  run 2  started\n`);
   await served.runtime.getRun("a").waitForCompletion();
   expect(await outcomeOf("a-invoice")).toEqual(["paid", 0]);
+});
+
+test("a terminal asks about a child that would start over, and a script is warned", async () => {
+  await failRuns(served.runtime, "account", "a", "b");
+  const output = await onTerminal("raftwork fork a", "resume\\n", "repeat\\n");
+  expect(output).toContain("Resume or restart the children? [resume/restart] resume\n");
+  await served.runtime.getRun("a").waitForCompletion();
+  expect((await served.runtime.getRun("a-invoice").describe()).forkedFrom).not.toBeNull();
+  expect(await shell.run("raftwork fork b -q 2>&1")).toContain(
+    "Warning: b: these children may start over and repeat their steps: account / start of child invoice.",
+  );
+  expect(await shell.run("raftwork describe b")).toContain("Children that may have started over");
+});
+
+test("the preview of a batch that threw without a cause has the command that repairs it", async () => {
+  await failRuns(served.runtime, "batch", "a");
+  const [command = ""] =
+    /raftwork fork .*/.exec(await shell.run("raftwork fork a --dry-run")) ?? [];
+  expect(await shell.run(command)).toBe("a  run 2  started\n");
+  await served.runtime.getRun("a").waitForCompletion();
+  expect(effectsOf("a")).toEqual(["pay bob", "pay ada"]);
 });
 
 test("the end of the input forks nothing", async () => {
@@ -92,7 +113,7 @@ test("a script and --yes get a warning and pass no choice; the flag gets neither
     "Kept from after the failure, and not run again: <b>status\n",
   );
   expect(await shell.run("raftwork fork a --from 0 --after-failure keep")).toMatch(
-    /cannot be used with.*\[exit code 2\]/s,
+    /omitted when from is an index.*\[exit code \d\]/s,
   );
 });
 
@@ -100,7 +121,8 @@ test("a blocked fork refuses a retry, and its description has the command that r
   await blockForks(served.runtime, "a");
   expect(await shell.run("raftwork retry a")).toMatch(/ERR_FORK_MISMATCH\)\n\[exit code 5\]/);
   const [, command = ""] =
-    /To replace this fork: (.*)/.exec(await shell.run("raftwork describe a")) ?? [];
+    /would repeat: (.*) --dry-run/.exec(await shell.run("raftwork describe a")) ?? [];
+  expect(await shell.run(`${command} --dry-run`)).toContain("would run again:\n  payroll / check");
   expect(await shell.run(command)).toBe("a  run 3  started\n");
   await served.runtime.getRun("a").waitForCompletion();
   expect(effectsOf("a")).toContain("pay ada");

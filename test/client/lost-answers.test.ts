@@ -116,7 +116,7 @@ interface Case {
   /** The routes of its requests. */
   readonly routes: readonly string[];
   /** The workflow whose run has the id before the call. @defaultValue open */
-  readonly before?: "short" | "broken" | "failing" | "asking" | "schedule" | null;
+  readonly before?: "short" | "broken" | "failing" | "parking" | "asking" | "schedule" | null;
   readonly call: (id: string) => Promise<unknown>;
   /** Runs between the lost response and the repeat. */
   readonly meanwhile?: (id: string) => Promise<unknown>;
@@ -306,9 +306,7 @@ const CHANGES: readonly Case[] = [
           ? client.getRun(id).retry({ step: "fail" })
           : client.getRun(id)[`${action}Step`]("fail"),
       meanwhile: () => node.sleep("1s"),
-      after: [
-        `RunStart,StepAttemptFailed,${action === "retry" ? "Resume" : "Checkpoint"},StepAttemptFailed`,
-      ],
+      after: [`RunStart,StepAttemptFailed,${action === "retry" ? "Resume," : ""}StepAttemptFailed`],
     }),
   ),
   {

@@ -1,11 +1,16 @@
 // Goal: retrying or discarding a dead letter never pays twice, and never pays after a discard. Method: a provider that charges once per key.
-import { defineGraph, type StepContext, type WorkflowContext } from "raftwork";
+import { defineGraph, defineWorkflow, type StepContext, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 
 const retry = { maximumAttempts: 1 };
 const never = (): Promise<never> => new Promise(() => {});
 const down = (): Promise<never> => Promise.reject(new Error("down"));
+
+const charging = defineWorkflow({ name: "charging", version: 1 }, async (ctx) => {
+  await ctx.waitForSignal("go");
+  return ctx.step("charge", () => new Date(5));
+});
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   async function started(nodes: object, options: object = {}) {
@@ -18,7 +23,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       ...options,
     });
     const limits = { historyEventsMax: 100, payloadBytesMax: 20_000, stepGrace: "10ms" } as const;
-    const runtime = await TestRuntime.open({ workflows: [graph], replay, ...limits });
+    const runtime = await TestRuntime.open({ workflows: [graph, charging], replay, ...limits });
     const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
     await runtime.sleep("1m");
     const handle = runtime.graph.getRun("w");
@@ -41,6 +46,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     { name: "timed out", ends: [never], charges: 1 },
     { name: "timed out, and then failed", ends: [never, down], charges: 1 },
     { name: "returned no value", ends: [() => ({ update: { f() {} } })], charges: 1 },
+    { name: "had a bug", ends: [() => Promise.reject(new TypeError("no id"))], charges: 1 },
     { name: "failed", ends: [down], charges: 2 },
     { name: "failed, and then timed out", ends: [down, never], charges: 2 },
   ])("a node that $name uses $charges keys", async ({ ends, charges }) => {
@@ -50,6 +56,39 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     await shop.run.waitForCompletion();
     expect([keys.length, new Set(keys).size]).toEqual([ends.length + 1, charges]);
   });
+
+  test.each([
+    { isUndone: false, charges: 1 },
+    { isUndone: true, charges: 2 },
+  ])(
+    "a retried flow takes over its completed child (undone: $isUndone)",
+    async ({ isUndone, charges }) => {
+      const results: unknown[] = [];
+      const work = async (ctx: WorkflowContext): Promise<void> => {
+        const child = await ctx.startChild(charging, undefined);
+        await child.signal("go");
+        const result = await child.waitForCompletion();
+        await ctx.step("ship", () => (results.push(result) === 1 ? down() : undefined), { retry });
+      };
+      const flow = async (ctx: WorkflowContext): Promise<void> =>
+        isUndone
+          ? ctx.saga("order", async (saga) => {
+              saga.addCompensation("charging", () => {});
+              await work(saga);
+            })
+          : work(ctx);
+      const loop = (_ctx: object, _state: object, at: number) => ({
+        nextNodes: at < 120 ? [{ nodeName: "loop", config: at + 1 }] : [],
+      });
+      const split = () => ({ nextNodes: [{ nodeName: "pay" }, { nodeName: "loop", config: 0 }] });
+      await using shop = await started({ pay: { flow }, loop, split }, { start: "split" });
+      expect((await shop.run.describe()).runNumber).toBeGreaterThan(1);
+      await shop.again();
+      await shop.run.waitForCompletion();
+      expect(results).toEqual([new Date(5), new Date(5)]);
+      expect(shop.runtime.executions("charge")).toBe(charges);
+    },
+  );
 
   test("dead letters keep their own keys when the graph continues as new", async () => {
     const { keys, pay } = payment(never, never);

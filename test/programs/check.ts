@@ -6,6 +6,7 @@ import { type Entity, entityOf } from "./entity-program.ts";
 import { smaller, programOf as treeOf } from "./grammar.ts";
 import { type EndedRun, type Ledger, runName, type Violation } from "./ledger.ts";
 import { judge, type Exemption as TreeExemption } from "./oracle.ts";
+import { withParking, withSuddenEnd } from "./parking.ts";
 import { print, type Program as Tree } from "./program.ts";
 
 export type Program = Tree | Entity;
@@ -15,8 +16,10 @@ export interface Verdict {
   readonly exemptions: ReadonlySet<EntityExemption | TreeExemption>;
 }
 
-/** The program of a seed. Every third is an entity. */
-export function programOf(seed: number): Program {
+/** The program of a seed. Every third is an entity. `parks` chooses the mode of parking.ts. */
+export function programOf(seed: number, parks = false): Program {
+  if (parks)
+    return seed % 3 === 0 ? withSuddenEnd(entityOf(seed), seed) : withParking(treeOf(seed), seed);
   return seed % 3 === 0 ? entityOf(seed) : treeOf(seed);
 }
 
@@ -26,7 +29,7 @@ export async function runAndJudge(program: Program, nodes: number): Promise<[Led
     return [ledger, judgeEntity(program, ledger)];
   }
   const ledger = await runProgram(program, nodes);
-  return [ledger, judge(ledger)];
+  return [ledger, judge(ledger, program.parks)];
 }
 
 export async function violationsOf(program: Program, nodes: number): Promise<Violation[]> {

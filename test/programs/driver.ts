@@ -21,6 +21,7 @@ import {
 } from "./interpreter.ts";
 import { type Attempt, type EndedRun, type Ledger, type Message, runName } from "./ledger.ts";
 import { NEIGHBOUR, Neighbours } from "./neighbours.ts";
+import { repairAll } from "./parking.ts";
 import { type Action, flatten, type Program, repeatsInFork } from "./program.ts";
 import { ONE_SLOT, TENANTS, World } from "./world.ts";
 
@@ -128,6 +129,7 @@ class Driver {
   readonly #stuck = new Set<string>();
   /** The restart of a killed node of a cluster, which goes on beside the next actions. */
   #restarted: Promise<void> = Promise.resolve();
+  #parks = false;
 
   constructor(runtime: TestRuntime | TestCluster, world: World, code: Code) {
     this.#runtime = runtime;
@@ -156,6 +158,7 @@ class Driver {
   }
 
   async run(program: Program): Promise<void> {
+    this.#parks = program.parks === true;
     await TENANTS.run(this.#world.tenant, () => this.#start(program));
     for (const action of program.actions) {
       if (action.type === "fork") await this.#end();
@@ -237,6 +240,9 @@ class Driver {
         return this.#neighbours.act(this.#runtime, action);
       case "fork":
         return this.#fork(action, repeatsInFork(program));
+      case "repair":
+        if (action.mends) this.#mend();
+        return repairAll(this.#runtime, this.#world, action.how ?? "retry");
       default:
         return unreachable(action);
     }
@@ -329,6 +335,7 @@ class Driver {
 
   /** Waits until the run has ended, or is stuck because it or a run below it is a blocked fork. */
   async #endOf(run: WorkflowRun): Promise<void> {
+    if (this.#parks) await this.#repairUntilDone();
     for (const timeout of [BLOCKED_TIMEOUT, END_TIMEOUT] as const) {
       const end = await run.waitForCompletion({ timeout }).then(
         () => "completed",
@@ -341,6 +348,21 @@ class Driver {
     const { pendingOperations, waitingFor } = await run.describe();
     const keys = pendingOperations.map(({ key }) => key).join(", ");
     throw new Error(`${run.workflowId} does not end; it waits for ${waitingFor} ${keys}`);
+  }
+
+  #mend(): void {
+    this.#ledger.mendedAtMs = Math.min(this.#ledger.mendedAtMs, this.#runtime.now());
+  }
+
+  /** Takes turns with the repairs until no step is parked. */
+  async #repairUntilDone(): Promise<void> {
+    const turns = ["retry", "complete", "retryStep", "fail"] as const;
+    for (let turn = this.#ledger.lines.length, quiet = 0; quiet < 2; turn += 1) {
+      await this.#runtime.sleep("3m");
+      const how = turns[turn % turns.length] ?? "retry";
+      if (how === "retryStep") this.#mend();
+      quiet = (await repairAll(this.#runtime, this.#world, how)) ? 0 : quiet + 1;
+    }
   }
 
   /** Notes the blocked forks with this workflow id or below it. */

@@ -38,7 +38,12 @@ export async function runEntity(entity: Entity, nodes: number): Promise<EntityLe
   const runtime = await open(options, nodes, entity.diskMs);
   clock = runtime;
   try {
-    await new EntityDriver(runtime, entity, definition, ledger).run();
+    await new EntityDriver(
+      runtime,
+      entity,
+      [definition, defineEntity(entity, world, true)],
+      ledger,
+    ).run();
   } catch (error) {
     ledger.violated("every caller gets an answer", String(error));
   } finally {
@@ -72,6 +77,7 @@ class EntityDriver {
   readonly #runtime: Runtime;
   readonly #entity: Entity;
   readonly #definition: Definition;
+  readonly #broken: Definition;
   readonly #ledger: EntityLedger;
   readonly #root: WorkflowRun;
   readonly #nameOf: (action: EntityAction) => string;
@@ -81,10 +87,16 @@ class EntityDriver {
   /** The last restart. That of one node of a cluster goes on beside the next actions. */
   #restarted: Promise<void> = Promise.resolve();
 
-  constructor(runtime: Runtime, entity: Entity, definition: Definition, ledger: EntityLedger) {
+  constructor(
+    runtime: Runtime,
+    entity: Entity,
+    [definition, broken]: [Definition, Definition],
+    ledger: EntityLedger,
+  ) {
     this.#runtime = runtime;
     this.#entity = entity;
     this.#definition = definition;
+    this.#broken = broken;
     this.#ledger = ledger;
     // A signal by id alone is not checked if it races with the first start.
     this.#root = entity.startsLate ? runtime.getRun(definition, ROOT_ID) : runtime.getRun(ROOT_ID);
@@ -92,6 +104,7 @@ class EntityDriver {
     for (const name of ["runBlocked", "determinismMismatch", "fatal"] as const) {
       runtime.events.on(name, (event) => {
         const seen = "error" in event ? String(event.error) : JSON.stringify(event);
+        if (name === "runBlocked" && ledger.isBlocked) return;
         // A crashed process may still reach for its disk.
         if (!/after its process had crashed/.test(seen))
           ledger.violated("the history replays", `${name}: ${seen}`);
@@ -111,6 +124,7 @@ class EntityDriver {
       await this.#act(action);
     }
     await this.#restarted;
+    if (ledger.isBlocked) await this.#deploy(false);
     await this.#rest();
     const idsOf = (is: (sent: Sent) => boolean): Set<string> =>
       new Set([...ledger.sent.values()].filter(is).map(({ id }) => id));
@@ -150,6 +164,9 @@ class EntityDriver {
         return this.#unless([...NO_RUN, "ERR_RUN_NOT_ENDED"], root.dismiss());
       case "query":
         return this.#query();
+      case "block":
+      case "unblock":
+        return this.#deploy(action.type === "block");
       case "resend":
         return this.#resend(action.withStart === true);
       case "fork":
@@ -188,6 +205,7 @@ class EntityDriver {
       wasSentWithStart: false,
       isAcknowledged: false,
       isAnswered: false,
+      hasStarted: false,
       hasFailed: false,
     };
     this.#ledger.sent.set(sent.id, sent);
@@ -299,6 +317,16 @@ class EntityDriver {
     if (!deletesSource) return;
     this.#deleted.push(await this.#read(source.runNumber));
     await run.delete();
+  }
+
+  async #deploy(isBroken: boolean): Promise<void> {
+    await this.#restarted;
+    this.#ledger.isBlocked ||= isBroken;
+    this.#restarted = this.#runtime.restart({
+      workflows: [isBroken ? this.#broken : this.#definition],
+    });
+    await this.#restarted;
+    this.#ledger.isBlocked = isBroken;
   }
 
   async #deleteNewest(): Promise<void> {

@@ -21,6 +21,8 @@ export interface Sent {
   isAcknowledged: boolean;
   /** A sender got the result of the update. */
   isAnswered: boolean;
+  /** An attempt of its step has started before the entity came to rest. */
+  hasStarted: boolean;
   hasFailed: boolean;
 }
 
@@ -48,4 +50,6 @@ export class EntityLedger extends Ledger {
   rest: Rest | null = null;
   /** True from the first fork on. */
   isMended = false;
+  /** True while the code does not fit the history. */
+  isBlocked = false;
 }

@@ -68,8 +68,24 @@ function isAfterFinish(run: EndedRun, id: string): boolean {
 function isOverlooked(run: EndedRun, id: string): boolean {
   if (run.status !== "failed" && run.status !== "timedOut") return false;
   if (run.dismissal !== undefined || run.forkedTo !== null) return false;
-  const isListed = run.unhandledMessages.some(({ index }) => index === indexIn(run, id));
-  return run.needsLook === null || !isListed;
+  return !isListed(run, id);
+}
+
+function isListed(run: EndedRun, id: string): boolean {
+  return (
+    run.needsLook !== null && run.unhandledMessages.some(({ index }) => index === indexIn(run, id))
+  );
+}
+
+/** True if a run was ended from outside before the first thing that the handler of a signal does. The first message keeps its id. */
+function isUnstarted({ id, send, hasStarted }: Sent, run: EndedRun): boolean {
+  if (send.type !== "signal" || send.sleepMs !== undefined || hasStarted) return false;
+  const isSettled = run.dismissal !== undefined || run.forkedTo !== null || run.forkedFrom !== null;
+  return (
+    ["cancelled", "terminated", "timedOut"].includes(run.status) &&
+    !isSettled &&
+    indexIn(run, id) > 1
+  );
 }
 
 class EntityOracle {
@@ -145,6 +161,8 @@ class EntityOracle {
     // No run had accepted it, or only with its start and without a handler, so its repetition is its first acceptance.
     if (run === undefined || isRefusedFirst) return checkFree(false);
     const where = `${id} in ${runName(run)}, ${run.status}`;
+    if (isUnstarted(sent, run) && sent.bookings.size === 0 && !isListed(run, id))
+      ledger.violated("a signal whose step never started is free or needs attention", where);
     // Only the replay of a terminated run shows a call that a crash came before. The engine cannot tell it from one that has acted.
     if (rest.called.has(id) || (run.status === "terminated" && sent.calledIn.has(run.runNumber))) {
       const isCut = isCutShort(run) || cancelOf(run) !== undefined;

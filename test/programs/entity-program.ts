@@ -28,6 +28,8 @@ export type EntityAction = { readonly afterMs?: number } & (
   | Send
   /** `close` ends the scope of the handlers, and the function opens the next. After `finish` it returns. */
   | { readonly type: "close" | "finish" | "query" | "cancel" | "terminate" | "dismiss" }
+  /** Restarts with code that does not fit the entity's history, and with its own code again. */
+  | { readonly type: "block" | "unblock" }
   /** Sends all earlier messages again, with their ids. */
   | { readonly type: "resend"; readonly withStart?: true }
   /** Forks the newest run that was cut short, even if a later one has started. */

@@ -49,6 +49,7 @@ export function inputOf({ place }: Entity): unknown {
 export function defineEntity(
   entity: Entity,
   world: Surroundings,
+  isBroken = false,
 ): WorkflowDefinition<unknown, unknown> {
   const identity = { name: "entity", version: 1 };
   const flow = async (ctx: unknown): Promise<object> => {
@@ -63,7 +64,7 @@ export function defineEntity(
   };
   const options = hasSchemas(entity) ? { ...identity, ...declared } : identity;
   return defineWorkflow(options, async (ctx, state: State) =>
-    new Till(ctx, state, entity, world).run(),
+    isBroken ? ctx.condition(() => false) : new Till(ctx, state, entity, world).run(),
   ) as never;
 }
 
@@ -180,6 +181,7 @@ class Till {
     const { runNumber } = this.#ctx;
     const startedAtMs = this.#world.now();
     const fails = send.fails === true && !ledger.isMended;
+    sent.hasStarted ||= ledger.rest === null;
     if (bookings.has(idempotencyKey)) return;
     if (send.stepMs !== undefined) await this.#world.sleep(send.stepMs);
     abortSignal.throwIfAborted();

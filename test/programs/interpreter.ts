@@ -51,6 +51,7 @@ export const VOTES: readonly string[] = ["yes", "no"];
 /** The code of the error that blocks a fork. */
 export const FORK_MISMATCH = "ERR_FORK_MISMATCH";
 
+const PARK = { retry: { whenExhausted: "park" } } as const;
 const REPEAT = { afterFailure: "repeat" } as const;
 
 /** Receipts by node name, and under `order` the names of the nodes that have run. */
@@ -131,12 +132,14 @@ export class Interpreter {
   readonly #isNewCode: boolean;
   readonly #repeatsInFork: boolean;
   readonly #onFailure: FailureWorkflow | undefined;
+  readonly #stepDefaults: typeof PARK | undefined;
 
   constructor(program: Program, world: World, code: "old" | "new") {
     this.#world = world;
     this.#isNewCode = code === "new";
     this.#repeatsInFork = repeatsInFork(program);
     this.#nameOf = namesOf(program);
+    this.#stepDefaults = program.parks && PARK;
     this.#onFailure = program.onFailure && this.#defineFailureHandler();
     for (const part of flatten(program) as (Block | Workflow)[]) {
       if (part.type === "workflow") this.#definitions.set(part, this.#defineRoot(part));
@@ -179,6 +182,7 @@ export class Interpreter {
       name: this.#nameOf(root),
       version: 1,
       queue: root.queued && ONE_SLOT,
+      stepDefaults: this.#stepDefaults,
       onFailure: this.#onFailure,
     };
     return defineWorkflow<Carried, number>(options, async (ctx, carried) => {
@@ -248,7 +252,12 @@ export class Interpreter {
   #defineChild(child: BlockOf<"child">): AnyWorkflow {
     const hasVariable = flatten(child).some(({ type }) => type === "assign");
     return defineWorkflow(
-      { name: this.#nameOf(child), version: 1, onFailure: this.#onFailure },
+      {
+        name: this.#nameOf(child),
+        version: 1,
+        onFailure: this.#onFailure,
+        stepDefaults: this.#stepDefaults,
+      },
       async (ctx, carried: Carried) => {
         const account = hasVariable ? await Account.open(ctx, carried, this.#world.ledger) : null;
         await this.#function(child.body, { ...this.#frameOf(ctx), account });

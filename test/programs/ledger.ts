@@ -142,6 +142,12 @@ export class Ledger {
   /** The forks that were asked for, with their virtual times. */
   readonly forks: { readonly atMs: number; readonly resumesChildren: boolean }[] = [];
   refusedForks = 0;
+  /** What the operator did with parked steps. */
+  readonly repairs: string[] = [];
+  /** Idempotency keys of the steps that the operator has failed, although they were shown as of unknown outcome. */
+  readonly failedInDoubt = new Set<string>();
+  /** Virtual time from which the failures that last until a fork are over. */
+  mendedAtMs = Infinity;
   /** Forks that were not made because a later run of the workflow id was running. */
   lateForks = 0;
   /** Names of the forks that were blocked because a kept result was not their call's. */

@@ -10,6 +10,8 @@ const { values } = parseArgs({
     seeds: { type: "string" },
     seconds: { type: "string" },
     nodes: { type: "string", default: "1" },
+    // Steps park, and an operator repairs them without forks.
+    park: { type: "boolean", default: false },
     // Counts the violations of each check, instead of shrinking the first.
     survey: { type: "boolean", default: false },
     // Does not shrink the first violation.
@@ -29,11 +31,13 @@ async function runSeeds(): Promise<boolean> {
   const endMs = performance.now() + Number(values.seconds ?? Infinity) * 1000;
   const failed = new Map<string, number[]>();
   const tally = new Tally();
+  const repairs: Record<string, number> = {};
   let seed = from;
   for (; seed < from + count && performance.now() < endMs; seed += 1) {
-    const program = programOf(seed);
+    const program = programOf(seed, values.park);
     const [ledger, verdict] = await runAndJudge(program, nodes);
     tally.add(seed, escapesOf(ledger, verdict));
+    for (const how of ledger.repairs) repairs[how] = (repairs[how] ?? 0) + 1;
     for (const { check, seen } of verdict.violations) {
       if (!check.includes(values.only)) continue;
       failed.set(check, [...(failed.get(check) ?? []), seed]);
@@ -43,10 +47,11 @@ async function runSeeds(): Promise<boolean> {
       return false;
     }
   }
-  console.log(tally.toString());
+  console.log(values.park ? `repairs: ${JSON.stringify(repairs)}` : tally.toString());
   for (const [check, seeds] of failed)
     console.log(`${seeds.length} × ${check}: seeds ${seeds.slice(0, 12).join(" ")}`);
-  const excesses = tally.excesses("new");
+  // The bounds are those of the programs with forks.
+  const excesses = values.park ? [] : tally.excesses("new");
   for (const excess of excesses) console.error(`above its bound: ${excess}`);
   const violating = new Set([...failed.values()].flat()).size;
   console.log(
@@ -62,6 +67,6 @@ async function runOne(program: Program): Promise<boolean> {
 
 const text = process.env["PROGRAM"];
 const given = text === undefined ? undefined : (JSON.parse(text) as Program);
-const one = values.print ? programOf(Number(values.seed ?? values.from)) : given;
+const one = values.print ? programOf(Number(values.seed ?? values.from), values.park) : given;
 const isRight = await (one === undefined ? runSeeds() : runOne(one));
 process.exitCode = isRight ? 0 : 1;

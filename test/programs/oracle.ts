@@ -19,6 +19,7 @@ import {
   type Violation,
 } from "./ledger.ts";
 import { isInvisible } from "./mix-ups.ts";
+import { lostParkedEffects, unparkedFailures } from "./parking.ts";
 import { attemptsMaxOf, durationOf } from "./world.ts";
 
 /** Time for which a saga waits for an attempt without a timeout. */
@@ -308,16 +309,42 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 };
 
+const PARKING_CHECKS: Readonly<Record<string, Check>> = {
+  "a parked step that is given up needs attention": ({ ledger }) => lostParkedEffects(ledger),
+  "a step that runs out of attempts parks": ({ ledger }) => unparkedFailures(ledger),
+
+  *"a charge without its order or its refund needs attention"(facts) {
+    for (const effect of facts.effects) {
+      const { site, run: ref } = effect.by;
+      const run = facts.run(ref);
+      const isOpen =
+        site.work.undo !== undefined && site.sagas.length > 0 && effect.undoneBy.length === 0;
+      if (!isOpen || facts.hasCompleted(run, site.sagas) || run.needsLook !== null) continue;
+      // The check of all programs has counted these.
+      if (!facts.isCut(run) && !facts.isInDoubt(effect))
+        yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
+    }
+  },
+};
+
+/** The exemptions that have nothing to do with forks. Where steps park, there are no others. */
+const WITHOUT_FORKS: ReadonlySet<Exemption> = new Set([
+  "clean-up was cut short",
+  "the outcome of a step is unknown",
+  "a compensation failed",
+  "an awaited marker let a sibling get ahead",
+]);
+
 /** Returns what is wrong with a ledger. */
-export function judge(ledger: Ledger): Verdict {
-  const facts = new Facts(ledger);
+export function judge(ledger: Ledger, parks = false): Verdict {
+  const facts = new Facts(ledger, parks);
   const found = ledger.violations.filter(
     (violation) =>
       !facts.excuses("an awaited marker let a sibling get ahead", facts.isCausedByAwait(violation)),
   );
   // Without its runs, the program has not ended, which is a violation already.
   if (ledger.runs.length > 0) {
-    for (const [check, find] of Object.entries(CHECKS)) {
+    for (const [check, find] of Object.entries(parks ? { ...CHECKS, ...PARKING_CHECKS } : CHECKS)) {
       for (const seen of find(facts)) found.push({ check, seen });
     }
   }
@@ -341,8 +368,11 @@ class Facts {
   readonly exemptions = new Set<Exemption>();
   readonly #runs: ReadonlyMap<string, EndedRun>;
 
-  constructor(ledger: Ledger) {
+  readonly #parks: boolean;
+
+  constructor(ledger: Ledger, parks: boolean) {
     this.ledger = ledger;
+    this.#parks = parks;
     this.effects = [...ledger.effects.values()];
     this.undos = ledger.attempts.filter(({ isUndo }) => isUndo);
     this.#runs = new Map(ledger.runs.map((run) => [runName(run), run]));
@@ -413,15 +443,15 @@ class Facts {
 
   /** Returns `applies`, and counts the exemption if it does. */
   excuses(exemption: Exemption, applies: boolean): boolean {
+    if (this.#parks && !WITHOUT_FORKS.has(exemption)) return false;
     if (applies) this.exemptions.add(exemption);
     return applies;
   }
 
-  /** `terminate`, `runTimeout` and `continueAsNew` cut clean-up short. So does a parent that ends, unless it had to wait for the child. A blocked fork, and a run that waits for one, never get to it. */
+  /** `terminate` and `runTimeout` cut clean-up short. So does a parent that ends, unless it had to wait for the child. A blocked fork, and a run that waits for one, never get to it. */
   isCut(run: EndedRun): boolean {
     if (run.status === "running" || this.ledger.blockedForks.has(runName(run))) return true;
-    if (run.status !== "terminated")
-      return run.status === "timedOut" || run.status === "continuedAsNew";
+    if (run.status !== "terminated") return run.status === "timedOut";
     const parents = this.ledger.runs.filter(
       (one) =>
         this.ledger.notesOf(one).children.has(run.workflowId) &&
@@ -458,9 +488,10 @@ class Facts {
     return undos.at(-1)?.outcome === "failed" && used.length >= attemptsMaxOf(undos[0].site.work);
   }
 
-  /** The step took effect after its timeout, or was reported as of unknown outcome after a crash or a long wait. */
+  /** The step took effect after its timeout, or was reported as of unknown outcome after a crash or a long wait, or to an operator. */
   isInDoubt(effect: Effect, within?: EndedRun): boolean {
     if (this.#isReceived(effect, within)) return false;
+    if (this.ledger.failedInDoubt.has(effect.by.idempotencyKey)) return true;
     const attempts = this.#attemptsOf(effect).filter(
       ({ run }) => (within ?? this.run(run)) === this.run(run),
     );

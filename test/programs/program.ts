@@ -4,7 +4,7 @@
  * Invariant: every option may be left out, and every list may be shortened. Shrinking relies on that.
  */
 
-/** When a call to the outside world fails: at its first attempt, until the run is forked, or always. */
+/** When a call to the outside world fails: at its first attempt, until the run is forked or a repair mends it, or always. */
 export type Failing = "once" | "untilFork" | "always";
 
 /** A step with one effect in the outside world, which takes place when the step ends. */
@@ -151,6 +151,9 @@ export interface Workflow {
   readonly exclusive?: true;
 }
 
+/** What an operator does with a parked step. */
+export type Repair = "retry" | "retryStep" | "complete" | "fail";
+
 /** An action waits for `afterCalls` starts or ends of attempts, at most a second, and then for `afterMs`. */
 export type Action = { readonly afterCalls?: number; readonly afterMs?: number } & (
   | { readonly type: "cancel" | "terminate" | "pause" | "resume" | "deposit" | "note" | "query" }
@@ -164,6 +167,8 @@ export type Action = { readonly afterCalls?: number; readonly afterMs?: number }
   | { readonly type: "withdraw"; readonly times?: number }
   /** Kills the leader, a follower or all nodes. On one node, each is a restart. */
   | { readonly type: "crash"; readonly node?: "leader" | "follower"; readonly downMs?: number }
+  /** Decides on all parked steps. `mends` ends the failures first. */
+  | { readonly type: "repair"; readonly how?: Repair; readonly mends?: true }
   /** Waits for the end of the run first. Retries a compensation if one is owed, and otherwise does nothing if the run has completed. */
   | { readonly type: "fork"; readonly resumesChildren?: true; readonly saysKeep?: true }
 );
@@ -187,6 +192,8 @@ export interface Program {
   readonly hasTenant?: true;
   /** Steps and graph nodes return their receipts as instances of a registered class. */
   readonly hasOwnType?: true;
+  /** The steps of its workflows park when they run out of attempts (parking.ts). */
+  readonly parks?: true;
   readonly root: Workflow | Graph | RegisteredGraph;
   readonly actions: readonly Action[];
 }

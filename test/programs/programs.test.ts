@@ -39,6 +39,13 @@ test.each(ON_THREE)("a generated program keeps the rules (--seed %d --nodes 3)",
   expect(await violationsOf(programOf(seed), 3)).toEqual([]);
 });
 
+test.each(range(IS_SLOW ? 24 : 2))(
+  "a program whose steps park keeps the rules (--park --seed %d)",
+  async (seed) => {
+    expect(await violationsOf(programOf(seed, true), 1)).toEqual([]);
+  },
+);
+
 slowTest("few programs need an exemption, or have a fork that is refused or blocked", async () => {
   const tally = new Tally();
   for (const seed of ON_ONE_NODE) tally.add(seed, (await outcomeOf(seed)).escapes);

@@ -174,6 +174,23 @@ export class World {
     return this.#hasOwnType ? new SealedReceipt(key) : key;
   }
 
+  /** Makes the effect of a parked step as an operator would, unless it stands. `takeBack` is for a completion that is refused. */
+  performByHand(key: string): { readonly receipt: Receipt; takeBack(): void } {
+    const { attempts, effects } = this.ledger;
+    const last = attempts.findLast(({ idempotencyKey }) => idempotencyKey === key);
+    const isNew = !effects.has(key);
+    if (last === undefined) this.ledger.violated("a parked step shows its key", key);
+    else if (isNew) {
+      const at = this.ledger.write(`${describe(last)} is done by hand`);
+      // Its result arrives later than that of an attempt.
+      effects.set(key, { by: { ...last, lost: "timeout" }, at, undoneBy: [] });
+    }
+    return {
+      receipt: this.#hasOwnType ? new SealedReceipt(key) : key,
+      takeBack: () => void (isNew && effects.delete(key)),
+    };
+  }
+
   /** Undoes the effect with this receipt; without one, whatever stands at the site. */
   async undo(site: Site, step: StepContext, receipt?: string): Promise<void> {
     const attempt = this.#start(site, step, true);
@@ -274,8 +291,9 @@ export class World {
   }
 
   #isFailing(attempt: Attempt, fails: Failing | undefined): boolean {
-    const { attempts, forks } = this.ledger;
-    if (fails === "untilFork") return forks.every(({ atMs }) => atMs > attempt.startedAtMs);
+    const { attempts, forks, mendedAtMs } = this.ledger;
+    if (fails === "untilFork")
+      return Math.min(mendedAtMs, forks[0]?.atMs ?? Infinity) > attempt.startedAtMs;
     if (fails !== "once") return fails === "always";
     const first = attempts.find(
       ({ site, isUndo }) => site.path === attempt.site.path && isUndo === attempt.isUndo,

@@ -2,7 +2,7 @@
  * One node of the upgrade test, on any build: `node.mjs PACKAGE_DIRECTORY EXECUTIONS_FILE OPTIONS_JSON`. The parent calls the functions in
  * CALLS over IPC. Code outside of CALLS and of workflow functions must work with the oldest release.
  */
-import { appendFileSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
@@ -142,6 +142,18 @@ const ledger = defineWorkflow({ name: "ledger", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("close");
 });
 
+/** Runs out of attempts until the bank's file exists. Releases refuse "park". */
+const bill = defineWorkflow({ name: "bill", version: 1 }, async (ctx) => {
+  const charge = (step) => {
+    effect(ctx, "charge")(step);
+    if (!existsSync(`${executions}.bank`)) throw new Error("the bank is down");
+  };
+  const whenExhausted = process.env.BUILD === "current" ? "park" : "pause";
+  await ctx.step("charge", charge, {
+    retry: { maximumAttempts: 2, initialInterval: 1, whenExhausted },
+  });
+});
+
 /** Ends as soon as it has charged. */
 const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
   const charged = ctx.step("charge", effect(ctx, "charge"));
@@ -197,6 +209,7 @@ const opened = WorkflowRuntime.open({
     spread,
     ledger,
     checkout,
+    bill,
     ...graphs(),
   ],
   logLevel: "warn",

@@ -16,7 +16,7 @@ describeModes(MODES, (mode, test) => {
         await ctx.sleep("1m");
         const charge = ({ idempotencyKey }: { idempotencyKey: string }): string => {
           keys.push(idempotencyKey);
-          if (!isMended) throw new RangeError("wrong currency");
+          if (!isMended) throw new Error("wrong currency");
           return `${cents} ${reserved === paymentId}`;
         };
         return ctx.step("charge", charge, ONCE);

@@ -385,6 +385,18 @@ plainTest(
   },
 );
 
+plainTest("a run with a parked step names the schedule that waits behind it", async () => {
+  const workflow = parking(async (ctx) => ctx.step("charge", down));
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  await runtime.schedule(workflow, { scheduleId: "hourly", every: "1h" });
+  await runtime.sleep("5h");
+  const { runs } = await runtime.listRuns({ workflowName: "w" });
+  const described = await Promise.all(
+    runs.map(({ workflowId }) => runtime.getRun(workflowId).describe()),
+  );
+  expect(described).toMatchObject([{ waitingBehind: { scheduleId: "hourly" } }]);
+});
+
 plainTest("a value that cannot be stored is refused before anything is written", async () => {
   const workflow = parking(async (ctx) => ctx.step("charge", down));
   await using runtime = await TestRuntime.open({ workflows: [workflow] });

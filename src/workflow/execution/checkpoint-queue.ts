@@ -117,10 +117,10 @@ type KeyedCommand = Extract<
   }
 >;
 
-/** True for the outcome of a step that was cancelled, which it also gets if it never started. */
+/** True for the outcomes that a cancelled step gets if it has not started, or if nobody knows. */
 function isCancelled(command: KeyedCommand): boolean {
   if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return false;
-  return command.outcome.failure.code === "ERR_CANCELLED";
+  return ["ERR_CANCELLED", "ERR_STEP_INTERRUPTED"].includes(command.outcome.failure.code);
 }
 
 /** Delivers the events of one run, each in a turn of its own. */

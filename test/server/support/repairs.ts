@@ -41,6 +41,14 @@ const payroll = defineWorkflow({ name: "payroll", version: 1 }, async (ctx) => {
   if (errors.length > 0) throw new AggregateError(errors, "some were not paid");
 });
 
+/** Throws an error that does not lead to the failed step. */
+const batch = defineWorkflow({ name: "batch", version: 1 }, async (ctx) => {
+  const unpaid: string[] = [];
+  for (const name of ["ada", "bob"])
+    await act(ctx, "pay", `pay ${name}`, name === "ada").catch(() => unpaid.push(name));
+  if (unpaid.length > 0) throw new Error(`not paid: ${unpaid.join()}`);
+});
+
 /** Its refund fails, and it goes on. */
 const trip = defineWorkflow({ name: "trip", version: 1 }, async (ctx) => {
   const refund = (): void => {
@@ -55,7 +63,7 @@ const trip = defineWorkflow({ name: "trip", version: 1 }, async (ctx) => {
   await act(ctx, "close", "closed", true);
 });
 
-export const repairWorkflows = [invoice, account, payroll, trip];
+export const repairWorkflows = [invoice, account, payroll, batch, trip];
 
 /** Returns what the runs of a workflow id have done. */
 export function effectsOf(workflowId: string): string[] {
