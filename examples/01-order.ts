@@ -1,6 +1,7 @@
 /**
  * Twenty orders, each a durable workflow: reserve, charge, pack, ship. Large ones wait for an approval, which this program sends
  * itself; one of them gets none, and is held back when its wait is over.
+ * One order cannot be shipped while its depot is closed. Its step is parked, until this program opens the depot and retries it.
  *
  *   npm start                 runs them and prints the receipts; started again it prints the same ones
  *   SLOW=1 npm start          leaves time to kill it: kill -9 it, start it again, and it goes on where it was
@@ -42,14 +43,23 @@ const DIRECTORY = process.env["ORDER_EXAMPLE_DIR"] ?? "./data/order-example";
 const APPROVAL_CENTS = 50_000;
 /** Nobody approves a sofa. */
 const NOT_APPROVED = "1015";
+/** This order ships from a depot that is closed at first. */
+const FROM_CLOSED_DEPOT = "1012";
 const STEP_MS = Number(process.env["SLOW"] ?? 0) * 1500 || 40;
 
 if (process.argv.includes("--reset")) await rm(DIRECTORY, { recursive: true, force: true });
 await mkdir(DIRECTORY, { recursive: true });
 const ledger = await PaymentLedger.open(`${DIRECTORY}/ledger.jsonl`);
+let isDepotOpen = false;
 
 const processOrder = defineWorkflow(
-  { name: "process_order", version: 1, signals: { approved: signal<{ by: string }>() } },
+  {
+    name: "process_order",
+    version: 1,
+    signals: { approved: signal<{ by: string }>() },
+    // A step that runs out of attempts waits for an operator, and does not fail its order.
+    stepDefaults: { retry: { maximumAttempts: 3, whenExhausted: "park" } },
+  },
   async (ctx, order: Order): Promise<Receipt> => {
     const status = await ctx.replicatedVar("status", "received");
     const shelf = await ctx.step("reserve", async () => {
@@ -73,6 +83,7 @@ const processOrder = defineWorkflow(
     else {
       parcel = await ctx.step("ship", async () => {
         await delay(STEP_MS);
+        if (order.id === FROM_CLOSED_DEPOT && !isDepotOpen) throw new Error("the depot is closed");
         return `parcel-${order.id}-${shelf.shelf}`;
       });
       await status.set(approved === false ? "shipped" : `shipped, approved by ${approved.by}`);
@@ -98,8 +109,9 @@ const runtime = await WorkflowRuntime.open({
 runtime.events.on("checkpointSet", ({ workflowId, key }) => {
   console.log(`  ${workflowId}  ${key}`);
 });
-runtime.events.on("stepFailed", ({ workflowId, key, error }) => {
-  console.log(`! ${workflowId}  ${key} failed and will be retried: ${error.message}`);
+runtime.events.on("stepFailed", ({ workflowId, key, error, isParked }) => {
+  const next = isParked ? "is parked" : "will be retried";
+  console.log(`! ${workflowId}  ${key} failed and ${next}: ${error.message}`);
 });
 // The dashboard of this process; see docs/guide/dashboard.md.
 const { url } = await serve(runtime);
@@ -122,6 +134,8 @@ for (const [at, run] of runs.entries()) {
   await approve(run, order);
 }
 
+await retryWhenParked(`order-${FROM_CLOSED_DEPOT}`);
+
 printTable(await Promise.all(runs.map((run) => run.waitForCompletion())));
 if (process.argv.includes("--stay")) {
   console.log(`\nThe dashboard stays at ${url} until you press Ctrl-C`);
@@ -137,6 +151,20 @@ async function approve(run: RunOf<typeof processOrder>, order: Order): Promise<v
     // A run that has ended needs no approval.
     if (!matchesError(error, "RunEndedError")) throw error;
   }
+}
+
+/** Does what an operator would do: fixes the cause, and retries the parked step. */
+async function retryWhenParked(workflowId: string): Promise<void> {
+  const run = runtime.getRun(workflowId);
+  for (;;) {
+    const { status, needsLook } = await run.describe();
+    if (status !== "running") return;
+    if (needsLook === "parked") break;
+    await delay(STEP_MS);
+  }
+  isDepotOpen = true;
+  console.log(`! ${workflowId}  the depot is open: retrying the parked step`);
+  await run.retry();
 }
 
 function printTable(rows: readonly Receipt[]): void {

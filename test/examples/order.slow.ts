@@ -43,6 +43,7 @@ test("the example ends with a receipt for each order", async () => {
   expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
   expect(receiptsOf(stdout).map((line) => line.slice(0, 4))).toEqual(orderIds);
   expect(await chargedOrders()).toEqual(orderIds);
+  expect(stdout).toMatch(/step:ship#0 failed and is parked.*retrying the parked step/s);
   const statuses = receiptsOf(stdout).map((line) =>
     line.replace(/^.*(parcel\S*|none) +/, "").trim(),
   );

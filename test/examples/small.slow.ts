@@ -301,3 +301,17 @@ test("37: a polling step still has its retry after twelve deployments", async ()
     "the report since 2030-01-31 came in attempt 14\n",
   );
 });
+
+test("39: the parked steps of a payroll are retried, completed and failed, and none pays twice", async () => {
+  const lines = (await example("39-parked-steps.ts")).trim().split("\n");
+  expect(lines[0]).toBe("the payroll needs attention: parked");
+  expect(lines.slice(1, 4).sort()).toEqual([
+    expect.stringMatching(/^complete .*: the bank has its transfer$/),
+    expect.stringMatching(/^fail .*the account is closed$/),
+    expect.stringMatching(/^retry .*: the receiving bank is back$/),
+  ]);
+  expect(lines.slice(4)).toEqual([
+    "transfer to Ada, transfer to Ben, transfer to Cleo, Dev gets a cheque, transfer to Eve",
+    "the bank has made 4 transfers",
+  ]);
+});

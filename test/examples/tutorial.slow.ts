@@ -104,7 +104,7 @@ function pattern(lines: readonly string[]): RegExp {
   return new RegExp(`^${sources.join("")}`, "m");
 }
 
-async function resumeInDashboard({ page: text, url }: Reader): Promise<void> {
+async function retryInDashboard({ page: text, url }: Reader): Promise<void> {
   expect(text).toContain(`<${url}>`);
   const [run = "", button = ""] = [...text.matchAll(/Click \*\*(.+?)\*\*/g)].map(([, it]) => it);
   const browser = await openBrowser();
@@ -112,10 +112,11 @@ async function resumeInDashboard({ page: text, url }: Reader): Promise<void> {
   const { page } = await openPage(browser, url);
   page.setDefaultTimeout(HANG_MS);
   await page.locator(".row").getByText(run, { exact: true }).click();
-  await page.getByRole("button", { name: "shop.mjs:" }).first().waitFor();
-  await page.getByRole("button", { name: button }).click();
-  await page.getByRole("dialog").getByRole("button", { name: button }).click();
-  await page.getByRole("dialog").waitFor({ state: "detached" });
+  const parked = page.getByRole("region", { name: "Parked steps" });
+  await parked.getByText("Cannot read properties of undefined").waitFor();
+  await parked.getByText("Idempotency key").waitFor();
+  await parked.getByRole("button", { name: button }).click();
+  await parked.waitFor({ state: "detached" });
   await browser.close();
 }
 
@@ -148,9 +149,11 @@ async function followOnOneNode(reader: Reader): Promise<string[]> {
 
   // 4. A failure and its repair
   await reader.type();
+  await expect.poll(() => reader.run("npx raftwork describe order-2")).toContain("Parked");
+  await reader.type();
   await reader.save("shop.mjs");
   await restart();
-  await resumeInDashboard(reader);
+  await retryInDashboard(reader);
   await reader.type();
 
   // 5. A code change
