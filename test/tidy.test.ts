@@ -16,9 +16,7 @@ const PARAMETERS_MAX = 4;
 /** Limits and rare cases that would make a page longer belong in docs/reference. */
 const PROSE_WORDS_MAX = 1200;
 /** Reference pages that were released under docs/guide. */
-const REFERENCE_IN_GUIDE = ["options", "forks", "coming-from"].map(
-  (name) => `docs/guide/${name}.md`,
-);
+const REFERENCE_IN_GUIDE = ["options", "coming-from"].map((name) => `docs/guide/${name}.md`);
 
 const LAYERS: Readonly<Record<string, number>> = {
   // Layer 0 too, and below the leaves: util checks what users give.
@@ -362,9 +360,9 @@ describe("documents", () => {
 
   test("docs/README.md names every page of the guide and the reference", () => {
     const text = read("docs/README.md");
-    // This page only keeps a released address alive.
-    const pointer = "docs/guide/first-workflow.md";
-    const pages = tracked("docs/guide/*.md", "docs/reference/*.md", `:!${pointer}`);
+    // These pages only keep released addresses alive.
+    const pointers = [":!docs/guide/first-workflow.md", ":!docs/guide/forks.md"];
+    const pages = tracked("docs/guide/*.md", "docs/reference/*.md", ...pointers);
     expect(pages.length).toBeGreaterThan(10);
     expect(pages.filter((path) => !text.includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });

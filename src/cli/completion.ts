@@ -46,6 +46,12 @@ export function printCompletion(shell: string): void {
 /** Adds the command that shells call for each completion; `words` is the line typed so far. */
 export async function addCompletion(raftwork: Command, words: readonly string[]): Promise<void> {
   const tab = requireDefault("@bomb.sh/tab/commander") as typeof Tab;
+  // The library's command has the name of ours that completes a step.
+  const commands = raftwork.commands as Command[];
+  commands.splice(
+    commands.findIndex((one) => one.name() === "complete"),
+    1,
+  );
   const completion: RootCommand = tab(raftwork);
   const found = { id: await idsFor(words), workflow: await workflowsFor(words) };
   for (const command of completion.commands.values()) {

@@ -138,9 +138,9 @@ function program(): Command {
 async function main(): Promise<void> {
   const raftwork = program();
   // Shells call `raftwork complete -- WORDS` when the user presses Tab.
-  const [, , command, , ...words] = process.argv;
+  const [, , command, separator, ...words] = process.argv;
   handleOutputErrors(command);
-  if (command === "complete") {
+  if (command === "complete" && separator === "--") {
     const { addCompletion } = await import("./completion.ts");
     await addCompletion(raftwork, words);
   }

@@ -4,7 +4,7 @@
  * started, and they keep their ids.
  *
  * Only the function knows what it has handled. A RunFail names the rest. After any other end, the leader proposes a RunUnhandled
- * (workflow/calls/unhandled-calls.ts), and the run is in the index `verdict/` until that is applied. The first verdict stays.
+ * (workflow/calls/message-verdicts.ts), and the run is in the index `verdict/` until that is applied. The first verdict stays.
  *
  * Invariant: the message that started a run keeps its id once the function was called. Otherwise its repetition would do that work again.
  */

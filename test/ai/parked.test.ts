@@ -31,9 +31,11 @@ async function started({ isModelUp = true, own = {} as StepOptions }) {
 
 test("a model call parks and takes no value, and a tool does not park by the defaults", async () => {
   await using chat = await started({ isModelUp: false });
-  const [{ key = "", parked } = {}] = (await chat.run.describe()).pendingOperations;
-  expect(parked).toMatchObject({ canComplete: false });
-  await expect(chat.run.completeStep(key, {})).rejects.toThrow("can only be retried or failed");
+  const [step] = (await chat.run.describe()).pendingOperations;
+  expect(step?.parked).toMatchObject({ canComplete: false });
+  await expect(chat.run.completeStep(step?.key ?? "", {})).rejects.toThrow(
+    "can only be retried or failed",
+  );
   chat.world.isModelUp = true;
   await chat.run.retry();
   expect(await chat.run.waitForCompletion()).toContain("the bank is down");
@@ -41,7 +43,7 @@ test("a model call parks and takes no value, and a tool does not park by the def
 
 test("a tool parks by its own option, and the model gets the operator's value", async () => {
   await using chat = await started({ own: park });
-  const [{ key = "" } = {}] = (await chat.run.describe()).pendingOperations;
-  await chat.run.completeStep(key, "refunded by hand");
+  const [step] = (await chat.run.describe()).pendingOperations;
+  await chat.run.completeStep(step?.key ?? "", "refunded by hand");
   expect(await chat.run.waitForCompletion()).toContain("refunded by hand");
 });

@@ -163,8 +163,11 @@ class EntityOracle {
     const where = `${id} in ${runName(run)}, ${run.status}`;
     if (isUnstarted(sent, run) && sent.bookings.size === 0 && !isListed(run, id))
       ledger.violated("a signal whose step never started is free or needs attention", where);
+    // A completed run may have got the message again, after the replay of an earlier run had called its handler.
+    const isCalled =
+      rest.called.has(id) && (run.status !== "completed" || sent.calledIn.has(run.runNumber));
     // Only the replay of a terminated run shows a call that a crash came before. The engine cannot tell it from one that has acted.
-    if (rest.called.has(id) || (run.status === "terminated" && sent.calledIn.has(run.runNumber))) {
+    if (isCalled || (run.status === "terminated" && sent.calledIn.has(run.runNumber))) {
       const isCut = isCutShort(run) || cancelOf(run) !== undefined;
       if (!sent.hasFailed && !this.#excuses("a handler was cut short", isCut))
         ledger.violated("a handler finishes", where);

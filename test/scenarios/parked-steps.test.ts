@@ -17,6 +17,8 @@ import type { Context } from "../support/workflows.ts";
 import { CALL_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
 
 const RETRY = { maximumAttempts: 2, initialInterval: "1s", jitter: "none" } as const;
+/** A step that parks by mistake fails the test at once. */
+const SOON = { timeout: "6h" } as const;
 const stepDefaults = { retry: { ...RETRY, whenExhausted: "park" } } as const;
 
 function parking<T>(body: (ctx: Context) => Promise<T>, more: object = {}) {
@@ -135,6 +137,17 @@ describeModes(CALL_MODES, (mode, test) => {
     await expect(run.failStep(third)).rejects.toMatchObject({ code: "ERR_RUN_ENDED" });
   });
 
+  test("park: a first attempt parks while its run is being replayed", async () => {
+    const workflow = parking(async (ctx) => {
+      await ctx.replicatedVar("tries", 0);
+      await ctx.step("charge", down, { retry: { maximumAttempts: 1 } });
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1h");
+    expect(await parkedOf(run)).toEqual(["step:charge#0"]);
+  });
+
   test("park: of two decisions at once, one wins and the other is told", async () => {
     const workflow = parking(async (ctx) => {
       const result = await ctx.step("charge", down).catch(() => "failed");
@@ -170,7 +183,7 @@ describeModes(CALL_MODES, (mode, test) => {
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1h");
     await run.completeStep("charge", "ch_1");
-    await expect(run.waitForCompletion()).rejects.toThrow("is not undone");
+    await expect(run.waitForCompletion(SOON)).rejects.toThrow("is not undone");
     expect([...refunded]).toEqual(["ch_1"]);
     expect(await run.describe()).toMatchObject({ owes: "compensation" });
   });
@@ -193,7 +206,7 @@ describeModes(CALL_MODES, (mode, test) => {
       );
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);
-      await expect(run.waitForCompletion()).rejects.toThrow("no carrier");
+      await expect(run.waitForCompletion(SOON)).rejects.toThrow("no carrier");
       expect([...errors]).toEqual(["down", "refunded"]);
       expect((await run.describe()).leftParked).toBeUndefined();
     });
@@ -291,7 +304,7 @@ describeModes(CALL_MODES, (mode, test) => {
       const workflow = parking(async (ctx) => body(ctx).catch(() => "caught"));
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);
-      expect(await run.waitForCompletion({ timeout: "1h" })).toBe("caught");
+      expect(await run.waitForCompletion(SOON).catch(String)).toBe("caught");
     });
   }
 
@@ -308,9 +321,10 @@ describeModes(CALL_MODES, (mode, test) => {
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow);
     await run.signal("own");
-    expect(await run.update("inherits")).toBe("caught");
+    const update = await run.startUpdate("inherits");
     await runtime.sleep("1h");
     expect(await parkedOf(run)).toEqual(["signal:own#0/step:two#0"]);
+    expect(await update.result()).toBe("caught");
   });
 
   test("park: a computed variable takes no value, and a step on another node parks too", async () => {

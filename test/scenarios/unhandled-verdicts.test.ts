@@ -3,7 +3,7 @@
  * whose runs end at awkward moments and whose code changes afterwards.
  */
 import { defineQueue, defineWorkflow, type StepContext } from "raftwork";
-import { TestRuntime } from "raftwork/testing";
+import { TestCluster, TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
 import type { Context } from "../support/workflows.ts";
 
@@ -212,14 +212,18 @@ test("a buffered signal is delivered again after a restart and a termination", a
 
 test("a restart forgets no verdict that is due", async () => {
   const waiting = account(async (ctx) => ctx.waitForSignal("close"));
-  await using runtime = await TestRuntime.open({ workflows: [waiting] });
+  await using runtime = await TestCluster.open({ workflows: [waiting], nodes: 1 });
   for (let count = 0; count < 100; count += 1) {
     const run = await runtime.startWorkflow(waiting, undefined, { runTimeout: "1h" });
     await run.signal("deposit");
   }
-  await Promise.race([runtime.events.once("workflowTimedOut"), runtime.sleep("2h")]);
+  await runtime.slowDisk(runtime.nodeIds[0] ?? "", 100);
+  await runtime.sleep("1h");
+  await runtime.sleep("2s");
+  expect(await runtime.countRuns({ status: "timedOut" })).toBe(100);
+  expect((await runtime.countNeedsLook()).all).toBeLessThan(100);
   await runtime.restart();
-  await runtime.sleep("2h");
+  await runtime.sleep("1m");
   expect(await runtime.countNeedsLook()).toMatchObject({ all: 100, messages: 100 });
 });
 

@@ -5,7 +5,7 @@ import type { RunView } from "../../machine/machine.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
-import { decodeWithoutTypes } from "../../model/values/payload-codec.ts";
+import { decodePayload } from "../../model/values/payload-codec.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import { foundRun } from "./call-answers.ts";
 import type { PromiseCallOptions } from "./promise-calls.ts";
@@ -66,8 +66,8 @@ export async function settleStep(
   if (request.action === "complete") {
     if (parking?.refusesValue === true)
       throw refusal("a model call or a computed variable, which can only be retried or failed");
-    // Nothing that cannot be decoded reaches the log.
-    decodeWithoutTypes(request.payload, "value");
+    // A value of a type that cannot be restored would block the run, and could not be taken back.
+    decodePayload(request.payload, "completeStep: value");
     outcome = { type: "value", payload: request.payload };
   } else {
     const stepName = parseOperationKey(key).name ?? key;

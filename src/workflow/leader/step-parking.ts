@@ -17,7 +17,7 @@ export function isInFailedSaga({ scope }: Operation): boolean {
 
 /** Returns what happens to a step that has run out of attempts, and does not simply fail by its policy. */
 export function whenExhausted(
-  { slot, operation }: Task,
+  { operation }: Task,
   { settings, undoes }: StepWork,
   { knownLevel }: TaskOwner,
 ): "park" | "pause" | "fail" {
@@ -26,9 +26,8 @@ export function whenExhausted(
   if (operation.stoppedBy !== null || isInFailedSaga(operation)) return "fail";
   // It would stop an entity.
   if (!settings.hasOwnExhaustion && handlersAround(operation.scope) > 0) return "fail";
-  // Under earlier rules, a saga does not tell its steps that it has failed.
-  const canPark = knownLevel >= LEVELS.parkedSteps && slot.executor?.call.rules.waitsForCleanUp;
-  return canPark === true ? "park" : "pause";
+  // Without facts the run has earlier rules, under which a saga may not tell its steps that it has failed.
+  return knownLevel >= LEVELS.parkedSteps && operation.facts !== undefined ? "park" : "pause";
 }
 
 /** Returns what the log records about a step that parks after this attempt. */

@@ -9,6 +9,7 @@ import { MEMBERSHIP_MUTANTS } from "./membership.ts";
 import type { Mutant } from "./mutant.ts";
 import { PROGRAM_MUTANTS } from "./programs.ts";
 import { READ_MUTANTS } from "./reads.ts";
+import { REPAIR_MUTANTS } from "./repairs.ts";
 import { REPLICATION_MUTANTS } from "./replication.ts";
 import { STATE_MUTANTS } from "./state.ts";
 
@@ -24,4 +25,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROGRAM_MUTANTS,
   ...ENTITY_MUTANTS,
   ...FEATURE_MUTANTS,
+  ...REPAIR_MUTANTS,
 ];

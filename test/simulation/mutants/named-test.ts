@@ -5,7 +5,9 @@ import { type NamedTest, ROOT } from "./mutant.ts";
 
 /** Returns the file that declares the test. @throws {Error} if there is none, or the gate does not run the test. */
 export function fileOf({ file, name }: NamedTest): string {
-  const declared = new RegExp(`(?<!fullTest)\\(\\s*"${escaped(name)}",`);
+  // `$name` also stands for `${name}` in a template.
+  const title = escaped(name).replaceAll(/\\\$(\w+)/g, (_, word) => `\\$\\{?${word}\\}?`);
+  const declared = new RegExp(`(?<!fullTest)\\(\\s*["\`]${title}["\`],`);
   const isInGate = !readFileSync(join(ROOT, "test/costly.txt"), "utf8").includes(`${file}.slow.ts`);
   const found = [`${file}.test.ts`, ...(isInGate ? [`${file}.slow.ts`] : [])].find(
     (path) => existsSync(join(ROOT, path)) && declared.test(readFileSync(join(ROOT, path), "utf8")),

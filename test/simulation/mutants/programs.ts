@@ -63,8 +63,8 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: unknown outcome gets a new key", "a charge that timed out is made twice", {
     file: "src/workflow/calls/fork-plan.ts",
-    original: 'else if (isUnknown(event)) steps.set(key, "unknown");',
-    replacement: 'else if (isUnknown(event)) steps.set(key, "failed");',
+    original: "...failed.filter((key) => !unanswered.has(key))]",
+    replacement: "...failed, ...unknown]",
   }),
   mutant("programs: names have a meaning", "a scope named canStart is charged again", {
     file: "src/workflow/calls/fork-events.ts",

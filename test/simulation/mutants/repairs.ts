@@ -1,0 +1,107 @@
+/** Planted bugs in parked steps and in the verdict on messages. Each names the test that catches it. */
+import { type Mutant, mutant } from "./mutant.ts";
+
+const PARKING = "src/workflow/leader/step-parking.ts";
+const VERDICTS = "src/workflow/calls/message-verdicts.ts";
+const parked = (name: string) => ({ file: "test/scenarios/parked-steps", name });
+const decided = (name: string) => ({ file: "test/scenarios/unhandled-verdicts", name });
+const PASSED_BY = parked("park: not a step with $name");
+
+export const REPAIR_MUTANTS: readonly Mutant[] = [
+  mutant("parking: shouldRetry not asked", "a declined card waits for an operator", {
+    file: "src/model/retry-policy.ts",
+    original: ' && policy.whenExhausted !== "park";',
+    replacement: ";",
+    test: PASSED_BY,
+  }),
+  mutant("parking: a compensation parks", "one failed refund holds up the others", {
+    file: PARKING,
+    original: "if (undoes !== undefined || settings",
+    replacement: 'if (undoes !== undefined) return "park";\n  if (settings',
+    test: parked("park: a compensation gets an operator's value, and does not park itself"),
+  }),
+  mutant("parking: an atMostOnce step parks", "Retry all sends a parcel again", {
+    file: "src/workflow/execution/step-options.ts",
+    original: "isAtMostOnce ? ONCE :",
+    replacement: "isAtMostOnce ? { ...policyOf(retry, field), maximumAttempts: 1 } :",
+    test: PASSED_BY,
+  }),
+  mutant("parking: a handler parks by default", "one bad message stops an entity", {
+    file: PARKING,
+    original: "!settings.hasOwnExhaustion && handlersAround(operation.scope) > 0",
+    replacement: "handlersAround(operation.scope) < 0",
+    test: parked("park: a step in a handler only by its own option"),
+  }),
+  mutant("parking: a failed saga waits", "the refunds wait for a parked mail", {
+    file: PARKING,
+    original: "if (saga.isLeft) return true;",
+    replacement: "if (saga.isLeft) return false;",
+    test: parked("park: the refunds of a failed saga wait for no parked step (shielded: $shield)"),
+  }),
+  mutant("parking: nothing seems to wait", "a parked run stops its queue unnoticed", {
+    file: "src/workflow/calls/run-reader.ts",
+    original: "(machine.queues.get(queue)?.waiting ?? 0)",
+    replacement: "0",
+    test: parked("park: it frees its slot in a step queue, and its run keeps that in a run queue"),
+  }),
+  mutant("parking: forgotten at the end", "a run returns without its charge, and looks fine", {
+    file: "src/machine/run-end.ts",
+    original: "if (operation.progress?.isParked) (parked ??= []).push(operation.key);",
+    replacement: "",
+    test: parked("park: a run that ends with a parked step needs attention ($end)"),
+  }),
+  mutant("parking: forgotten at a timeout", "a charge that may stand is cancelled in silence", {
+    file: "src/machine/parked.ts",
+    original: "?.isOutcomeUnknown !== true) return;",
+    replacement: "!== null) return;",
+    test: parked(
+      "park: a timeout cancels it, and is reported if it may have taken effect (saga: $inSaga)",
+    ),
+  }),
+  mutant("parking: a value is not decoded", "an operator's value blocks the run for ever", {
+    file: "src/workflow/calls/step-calls.ts",
+    original: 'decodePayload(request.payload, "completeStep: value");',
+    replacement: "",
+    test: {
+      file: "test/server/parked-steps",
+      name: "a value of a type that the node lacks is refused, and the step stays parked",
+    },
+  }),
+  mutant("verdict: withheld work counts as handled", "a deposit just before a cancel is lost", {
+    file: "src/workflow/execution/unhandled.ts",
+    original: "this.#unstarted.set(turn, this.#newest.seqs);",
+    replacement: "this.#unstarted.delete(turn);",
+    test: decided("a signal to an idle run just before %s is delivered again (clean-up: %s)"),
+  }),
+  mutant("verdict: the clean-up does not count", "a saved deposit is delivered again", {
+    file: "src/workflow/execution/unhandled.ts",
+    original: "turn > this.#startedTurn || ",
+    replacement: "turn > -1 || ",
+    test: decided("a signal that the clean-up may have saved keeps its id"),
+  }),
+  mutant("verdict: left to a later replay", "new code ships an order again", {
+    file: VERDICTS,
+    original: 'if (!run.is("hasMessages") && !mayHave) return;',
+    replacement: "if (mayHave) return;",
+    test: decided("a signal whose %s step had started is not delivered again after a deployment"),
+  }),
+  mutant(
+    "verdict: forgotten by a restart",
+    "runs time out with signals, and none needs attention",
+    {
+      file: "src/workflow/group.ts",
+      original: "this.calls.verdicts.leads();",
+      replacement: "",
+      test: decided("a restart forgets no verdict that is due"),
+    },
+  ),
+  mutant("sagas: left open by continueAsNew", "a charge stands without its booking", {
+    file: "src/workflow/execution/function-execution.ts",
+    original: "(openSagas?.size ?? 0) > 0;",
+    replacement: "(openSagas?.size ?? 0) < 0;",
+    test: {
+      file: "test/scenarios/continued-sagas",
+      name: "continueAsNew undoes an open saga first (its refund fails: $refundFails)",
+    },
+  }),
+];
