@@ -79,7 +79,11 @@ function contentOf(command: Command): {
     case "StepAttemptFailed":
       return {
         key: command.key,
-        value: { attempt: command.attempt, ...failureValue(command.failure) },
+        value: {
+          attempt: command.attempt,
+          ...failureValue(command.failure),
+          ...(command.parking && { idempotencyKey: command.parking.idempotencyKey }),
+        },
       };
     case "Signal":
       return { key: command.name, payload: command.payload };

@@ -329,7 +329,7 @@ export interface WorkflowRun<
    * They get fresh attempts, with the same idempotency keys. With `step`, a name or a key, it retries only that step. If the run is blocked
    * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
    * other runs, or for a run paused with `pause`.
-   * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry.
+   * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry, or if the run is paused and has a parked step.
    * @throws {ForkMismatchError} if the run is a blocked fork, and the replay blocks it again.
    * @throws {WorkflowNotFoundError} if the run does not exist.
    *

@@ -474,7 +474,7 @@ export class ForkMismatchError extends RaftworkError {
     const { workflowId, key, reason, from } = details;
     super(
       `Expected ${key} in the fork of ${JSON.stringify(workflowId)} to be the call that it was in the old run, found that ${reason}. ` +
-        `To see which completed steps another fork would repeat, preview it: raftwork fork --from ${from} --dry-run. With ctx.map, each item keeps its own results`,
+        `To see which completed steps another fork would repeat, preview it: raftwork fork ${JSON.stringify(workflowId)} --from ${from} --dry-run. With ctx.map, each item keeps its own results`,
     );
     this.workflowId = workflowId;
     this.key = key;

@@ -577,11 +577,14 @@ export interface LoadedOperation {
 export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperation {
   const { deadline, attempt, ...rest } = decodeOperationRecord(value);
   const { startedAttempt, interruptions, lastHeartbeat, replicaId = 0, uncounted } = rest;
-  const { child, place, debounceKey } = rest;
+  const { child, place, debounceKey, isInDoubt } = rest;
   const hasHeartbeat = lastHeartbeat !== null;
   const hasProgress =
-    startedAttempt > 0 || interruptions > 0 || hasHeartbeat || uncounted !== undefined;
-  const known = { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted };
+    startedAttempt > 0 ||
+    interruptions > 0 ||
+    hasHeartbeat ||
+    (uncounted ?? isInDoubt) !== undefined;
+  const known = { startedAttempt, interruptions, hasHeartbeat, replicaId, uncounted, isInDoubt };
   const progress = rest.parking
     ? { ...known, isParked: true as const }
     : hasProgress

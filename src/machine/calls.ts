@@ -18,7 +18,7 @@ import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
 import { isSettledPromise, keepSettled, removePending } from "./operations.ts";
-import { settlingEvent } from "./parked.ts";
+import { noteGivenUp, settlingEvent } from "./parked.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
 import { admitForCancel } from "./queues.ts";
 import {
@@ -109,6 +109,7 @@ function callRun(run: MachineRun, entry: Entry<CallCommand>, changes: BatchChang
 function settleStep(run: MachineRun, command: StepSettled, changes: BatchChanges): CallOutcome {
   const checkpoint = settlingEvent(run, command, changes);
   if (checkpoint === null) return "repeated";
+  if (command.outcome.type === "failure") noteGivenUp(run, command.key, changes);
   appendEvent(run, entryOf(checkpoint, changes.machineTime), changes);
   removePending(run, command.key, changes);
   if (run.is("hasStreams")) endWriter(run, command.key, changes);

@@ -32,6 +32,8 @@ export interface StepProgress {
   readonly uncounted?: number | undefined;
   /** True while the step is parked; absent otherwise. */
   readonly isParked?: true | undefined;
+  /** True once the step has been parked with an unknown outcome, also after a retry; absent otherwise. */
+  readonly isInDoubt?: true | undefined;
 }
 
 /** In-memory form of a timer, or of a step during or between attempts. Immutable: a change replaces the object. */

@@ -26,7 +26,7 @@ import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation, StepProgress } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { noteStopped } from "./parked.ts";
+import { noteGivenUp } from "./parked.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
 
 /** Added to each timer, because its duration starts at some instant within the current ms of machine time. */
@@ -90,7 +90,7 @@ export function moveDeadline(
   const { key, attempt, progress: before } = operation;
   const details = storedDetails(run, operation, changes);
   const progress = before?.isParked
-    ? betweenAttempts(before.hasHeartbeat, before.uncounted ?? 0)
+    ? betweenAttempts(before.hasHeartbeat, before.uncounted ?? 0, before.isInDoubt)
     : before;
   putOperation(run, { ...operation, deadline, progress }, { details, changes });
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
@@ -107,7 +107,7 @@ export function isTimerDue(run: MachineRun, key: string, machineTime: number): b
 export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges): CommandResult {
   const operation = run.pending(key);
   if (operation === undefined || isSettledPromise(operation)) return NOT_PENDING;
-  noteStopped(run, key, changes);
+  noteGivenUp(run, key, changes);
   removePending(run, key, changes);
   return APPLIED;
 }
@@ -212,8 +212,9 @@ export function failAttempt(
     entry.command.lastHeartbeat ??
     (known ? storedDetails(run, before, changes).lastHeartbeat : null);
   const uncounted = (before?.progress?.uncounted ?? 0) + (entry.command.uncounted ? 1 : 0);
-  const progress = betweenAttempts(lastHeartbeat !== null, uncounted);
   const { parking, call } = entry.command;
+  const isInDoubt = before?.progress?.isInDoubt ?? parking?.isOutcomeUnknown;
+  const progress = betweenAttempts(lastHeartbeat !== null, uncounted, isInDoubt);
   const details = { failure, lastHeartbeat, parking: parking && { ...parking, call } };
   if (parking !== undefined) {
     const parked = { ...NO_PROGRESS, ...progress, isParked: true } as const;
@@ -232,7 +233,12 @@ export function takeOverAttempts(
   changes: BatchChanges,
 ): void {
   const { key, attempt, failure } = failed.at(-1) as StepAttemptFailed;
-  const progress = betweenAttempts(false, failed.filter(({ uncounted }) => uncounted).length);
+  const isInDoubt = failed.some(({ parking }) => parking?.isOutcomeUnknown);
+  const progress = betweenAttempts(
+    false,
+    failed.filter(({ uncounted }) => uncounted).length,
+    isInDoubt,
+  );
   const deadline = changes.machineTime;
   const details = { failure, lastHeartbeat: null };
   putOperation(run, { key, deadline, attempt, progress }, { details, changes });
@@ -240,10 +246,14 @@ export function takeOverAttempts(
 }
 
 /** Returns the progress of a step whose attempt has failed. That attempt has ended, so the count of interruptions is reset. */
-function betweenAttempts(hasHeartbeat: boolean, uncounted: number): StepProgress | null {
-  const progress = { ...NO_PROGRESS, hasHeartbeat };
+function betweenAttempts(
+  hasHeartbeat: boolean,
+  uncounted: number,
+  isInDoubt = false,
+): StepProgress | null {
+  const progress = { ...NO_PROGRESS, hasHeartbeat, ...(isInDoubt && { isInDoubt }) };
   if (uncounted > 0) return { ...progress, uncounted };
-  return hasHeartbeat ? progress : null;
+  return hasHeartbeat || isInDoubt ? progress : null;
 }
 
 /** Stores the details of the running attempt's latest heartbeat. */
@@ -296,8 +306,18 @@ function putOperation(
   const { failure, lastHeartbeat } = details ?? NO_DETAILS;
   const { startedAttempt = 0, interruptions = 0, replicaId = 0, uncounted } = progress ?? {};
   const steps = { attempt, failure, startedAttempt, interruptions, lastHeartbeat, replicaId };
-  const parking = progress?.isParked && details?.parking;
-  const record = { deadline, ...steps, uncounted, parking, child, isSettled, place, debounceKey };
+  const [parking, isInDoubt] = [progress?.isParked && details?.parking, progress?.isInDoubt];
+  const record = {
+    deadline,
+    ...steps,
+    uncounted,
+    parking,
+    isInDoubt,
+    child,
+    isSettled,
+    place,
+    debounceKey,
+  };
   changes.putReadable(operationStateKey(run, key), encodeOperationRecord(record));
   const oldDeadline = before?.deadline ?? null;
   if (oldDeadline !== null) changes.remove(timerKey(run, { key, deadline: oldDeadline }));

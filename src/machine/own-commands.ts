@@ -48,7 +48,7 @@ import {
   startAttempt,
 } from "./operations.ts";
 import { noteCompensation } from "./owed.ts";
-import { noteStopped } from "./parked.ts";
+import { noteGivenUp } from "./parked.ts";
 import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -80,11 +80,10 @@ export function applyToRun(
   const { command } = entry;
   switch (command.type) {
     case "Checkpoint":
-      if (command.unparkedBy === "stop") {
-        // An operator was first.
-        if (run.pending(command.key) === undefined) return NOT_PENDING;
-        noteStopped(run, command.key, changes);
-      }
+      // An operator was first.
+      if (command.unparkedBy === "stop" && run.pending(command.key) === undefined)
+        return NOT_PENDING;
+      if (command.outcome.type === "failure") noteGivenUp(run, command.key, changes);
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
       if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);

@@ -1,8 +1,8 @@
 /**
  * Parked steps: a step that has run out of attempts keeps its row, without a deadline, until an operator retries, completes or fails it.
  *
- * Invariant: a run that gives up a parked step in another way owes a look at it (owed.ts), if the run ends with it or the step may have
- * taken effect.
+ * Invariant: a run owes a look (owed.ts) at a step that is parked when the run ends, and at one that was parked with an unknown outcome and
+ * never got a result.
  */
 import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";
@@ -34,9 +34,14 @@ export function settlingEvent(
   return { type: "Checkpoint", workflowId, runId, key, outcome, call, unparkedBy: "operator" };
 }
 
-/** Called before the row of a step is removed because the step was cancelled, or its saga has failed. */
-export function noteStopped(run: MachineRun, key: string, changes: BatchChanges): void {
-  if (parkingOf(run, key, changes)?.isOutcomeUnknown !== true) return;
-  run.leftParked = [...(run.leftParked ?? []), key];
+/** Maximum number of keys in `leftParked`. Each new one rewrites the run's record. */
+export const LEFT_PARKED_MAX = 100;
+
+/** Called before the row of a step is removed without a result. */
+export function noteGivenUp(run: MachineRun, key: string, changes: BatchChanges): void {
+  if (run.pending(key)?.progress?.isInDoubt !== true) return;
+  const { leftParked = [] } = run;
+  if (leftParked.length >= LEFT_PARKED_MAX) return;
+  run.leftParked = [...leftParked, key];
   putRunRecord(run, changes);
 }

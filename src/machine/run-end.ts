@@ -14,6 +14,7 @@ import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, notifyParent } from "./children.ts";
 import { enqueueFailureHandler } from "./failure-handlers.ts";
 import { indexOwing } from "./owed.ts";
+import { LEFT_PARKED_MAX } from "./parked.ts";
 import {
   activeStart,
   type Entry,
@@ -47,9 +48,11 @@ export function endRun(
   for (const operation of run.pendingOperations()) {
     removeRows(run, operation, changes);
     if ((operation.progress?.startedAttempt ?? 0) > 0) (startedSteps ??= []).push(operation.key);
-    if (operation.progress?.isParked) (parked ??= []).push(operation.key);
+    const { isParked, isInDoubt } = operation.progress ?? {};
+    if (isParked ?? isInDoubt) (parked ??= []).push(operation.key);
   }
-  if (parked !== undefined) run.leftParked = [...(run.leftParked ?? []), ...parked.toSorted()];
+  if (parked !== undefined)
+    run.leftParked = [...(run.leftParked ?? []), ...parked.toSorted()].slice(0, LEFT_PARKED_MAX);
   // A fork must not start these again if they are atMostOnce. Older members would write another record, and none runs beside rules 2.
   if (startedSteps !== undefined && !rulesOf(activeStart(run, changes).rules).recordsStartedSteps)
     startedSteps = undefined;

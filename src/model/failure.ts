@@ -366,16 +366,22 @@ export function isGivenUp({ code, cause }: Failure): boolean {
 const UNANSWERED_CODE =
   /^(?:ERR_(?:STEP_TIMEOUT|HEARTBEAT_TIMEOUT|STEP_INTERRUPTED|UNSERIALIZABLE_VALUE|PAYLOAD_TOO_LARGE|OUTCOME_UNKNOWN)|ECONNRESET|ECONNABORTED|EPIPE|E(?:SOCKET)?TIMEDOUT|UND_ERR_(?:SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/;
 const UNANSWERED_CLASS =
-  /^(?:Type|Range|Reference|Syntax)Error$|(?:Connection|Timeout|Abort)Error$/;
+  /^(?:Type|Range|Reference|Syntax|Assertion|Zod|Vali)Error$|(?:Connection|Timeout|Abort)Error$/;
+/** Some clients have no code for these, and users throw them again without a cause. */
+const UNANSWERED_MESSAGE =
+  /\b(?:aborted|timed out|socket hang up|premature close|ECONNRESET|50[24])\b/i;
 
 /**
- * True if an attempt ended without the service's answer, so it may have taken effect: it timed out or was aborted, its connection broke,
- * its result could not be stored, or it threw one of JavaScript's own errors, as a bug after the call does.
+ * True if an attempt ended without the service's answer, so it may have taken effect: it timed out or was aborted, its connection broke, a
+ * gateway answered in place of the service, its result could not be stored, or it threw what a bug or a schema throws after the call.
  */
 export function isUnanswered(failure: Failure): boolean {
   for (let one: Failure | null = failure; one !== null; one = one.cause) {
     const names = [one.name, ...notesOf(one.fields)];
     if (UNANSWERED_CODE.test(one.code) || names.some((name) => UNANSWERED_CLASS.test(name)))
+      return true;
+    const { status, statusCode = status } = readFields(one.fields);
+    if (statusCode === 502 || statusCode === 504 || UNANSWERED_MESSAGE.test(one.message))
       return true;
   }
   return false;

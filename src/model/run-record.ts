@@ -96,6 +96,8 @@ export interface OperationRecord {
   readonly uncounted?: number | undefined;
   /** Set while the step is parked. */
   readonly parking?: Parking | undefined;
+  /** True once the step has been parked with an unknown outcome. */
+  readonly isInDoubt?: true | undefined;
   /** The child that the operation waits for. */
   readonly child?: ChildRecord | undefined;
   /** True for a promise that is already settled. @defaultValue false */
@@ -241,6 +243,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     lastHeartbeat,
     replicaId: record.replicaId || null,
     uncounted: record.uncounted || null,
+    isInDoubt: record.isInDoubt ?? null,
     parking: record.parking === undefined ? null : PARKING.toWire(record.parking),
     child: child === undefined ? null : { ...child, policy: childPolicyToWire(child.policy) },
     isSettled: record.isSettled === true ? true : null,
@@ -262,6 +265,7 @@ export function decodeOperationRecord(encoded: Uint8Array): OperationRecord {
     lastHeartbeat: someBytes(wire.lastHeartbeat, "OperationRecord.lastHeartbeat"),
     ...(replicaId === 0 ? null : { replicaId }),
     ...(wire.uncounted ? { uncounted: uint32(wire.uncounted, "OperationRecord.uncounted") } : null),
+    ...(wire.isInDoubt ? { isInDoubt: true } : null),
     ...(wire.parking ? { parking: PARKING.fromWire(wire.parking) } : null),
     ...(wire.child ? { child: childFromWire(wire.child) } : null),
     ...(flag(wire.isSettled, "OperationRecord.isSettled") ? { isSettled: true } : null),

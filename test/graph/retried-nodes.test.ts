@@ -12,6 +12,11 @@ const charging = defineWorkflow({ name: "charging", version: 1 }, async (ctx) =>
   return ctx.step("charge", () => new Date(5));
 });
 
+const slowCharging = defineWorkflow({ name: "slow", version: 1 }, async (ctx) => {
+  await ctx.sleep("1h");
+  return ctx.step("charge", () => "paid");
+});
+
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   async function started(nodes: object, options: object = {}) {
     const graph = defineGraph<object, Record<string, unknown>>({
@@ -23,7 +28,11 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       ...options,
     });
     const limits = { historyEventsMax: 100, payloadBytesMax: 20_000, stepGrace: "10ms" } as const;
-    const runtime = await TestRuntime.open({ workflows: [graph, charging], replay, ...limits });
+    const runtime = await TestRuntime.open({
+      workflows: [graph, charging, slowCharging],
+      replay,
+      ...limits,
+    });
     const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
     await runtime.sleep("1m");
     const handle = runtime.graph.getRun("w");
@@ -87,6 +96,24 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       await shop.run.waitForCompletion();
       expect(results).toEqual([new Date(5), new Date(5)]);
       expect(shop.runtime.executions("charge")).toBe(charges);
+    },
+  );
+
+  test.each(["1m", "2h"] as const)(
+    "a flow that is retried after %s takes over the child that outlived it",
+    async (wait) => {
+      const { pay: ship } = payment(down);
+      const results: unknown[] = [];
+      const flow = async (ctx: WorkflowContext): Promise<void> => {
+        const shipped = ctx.sleep("1s").then(() => ctx.step("ship", ship.execute, { retry }));
+        const [result] = await Promise.all([ctx.runChild(slowCharging, undefined), shipped]);
+        results[0] = result;
+      };
+      await using shop = await started({ pay: { flow } });
+      await shop.runtime.sleep(wait);
+      await shop.again();
+      await shop.run.waitForCompletion();
+      expect([results[0], shop.runtime.executions("charge")]).toEqual(["paid", 1]);
     },
   );
 

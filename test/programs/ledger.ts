@@ -144,8 +144,6 @@ export class Ledger {
   refusedForks = 0;
   /** What the operator did with parked steps. */
   readonly repairs: string[] = [];
-  /** Idempotency keys of the steps that the operator has failed, although they were shown as of unknown outcome. */
-  readonly failedInDoubt = new Set<string>();
   /** Virtual time from which the failures that last until a fork are over. */
   mendedAtMs = Infinity;
   /** Forks that were not made because a later run of the workflow id was running. */

@@ -491,9 +491,7 @@ class Facts {
   /** The step took effect after its timeout, or was reported as of unknown outcome after a crash or a long wait, or to an operator. */
   isInDoubt(effect: Effect, within?: EndedRun): boolean {
     if (this.#isReceived(effect, within)) return false;
-    const { idempotencyKey, operation: key, run: ref } = effect.by;
-    if (this.ledger.failedInDoubt.has(idempotencyKey) || this.run(ref).leftParked?.includes(key))
-      return true;
+    if (this.run(effect.by.run).leftParked?.includes(effect.by.operation)) return true;
     const attempts = this.#attemptsOf(effect).filter(
       ({ run }) => (within ?? this.run(run)) === this.run(run),
     );

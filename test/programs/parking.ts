@@ -106,8 +106,6 @@ export async function repairAll(
       if (needsLook === null) ledger.violated("a parked step needs attention", key);
       if (ledger.effects.has(parked.idempotencyKey) && !parked.isOutcomeUnknown)
         ledger.violated("a parked step says that it may have taken effect", key);
-      if (how === "fail" && parked.isOutcomeUnknown)
-        ledger.failedInDoubt.add(parked.idempotencyKey);
       ledger.repairs.push(how);
       ledger.write(`${how} of ${runName({ workflowId, runNumber })} ${key}`);
       const byHand = how === "complete" ? world.performByHand(parked.idempotencyKey) : null;
@@ -127,16 +125,15 @@ export async function repairAll(
   return isFound;
 }
 
-/** Yields the effects of steps that were given up while they were parked, in runs that need no attention. */
+/** Yields the effects of steps that were parked and never got a result, in runs that need no attention. */
 export function* lostParkedEffects(ledger: Ledger): Iterable<string> {
   for (const { by } of ledger.effects.values()) {
     const run = ledger.runs.find((one) => runName(one) === runName(by.run)) as EndedRun;
     const own = run.history.filter(({ key }) => key === by.operation);
-    const parked = own.findLast(({ type }) => type === "StepAttemptFailed");
-    const isRetried = run.history.some(
-      ({ type, index }) => type === "Resume" && index > (parked?.index ?? 0),
-    );
-    if (parked?.parking !== "parked" || isRetried || own.at(-1)?.parking === "byOperator") continue;
+    const hasResult = own.some(({ type, hasFailed }) => type === "Checkpoint" && !hasFailed);
+    const parkedAt = own.find(({ parking }) => parking === "parked")?.time ?? -1;
+    // An attempt after a retry is like that of any step that is cut off.
+    if (hasResult || by.startedAtMs > parkedAt) continue;
     if (run.needsLook === null)
       yield `${by.site.path} stands, and ${runName(run)} needs no attention`;
   }

@@ -2,6 +2,7 @@
 import { defineWorkflow, type StepContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { z } from "zod";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import type { Context } from "../support/workflows.ts";
 
@@ -12,6 +13,8 @@ const down = (): never => {
 const reset = (): never => {
   throw new Error("fetch failed", { cause: Object.assign(new Error("x"), { code: "ECONNRESET" }) });
 };
+const gatewayTimeout = Object.assign(new Error("no"), { status: 504 });
+const aborted = Object.assign(new Error("stream has been aborted"), { code: "ERR_BAD_RESPONSE" });
 const bug = (): never => {
   throw new TypeError("Cannot read properties of undefined");
 };
@@ -46,6 +49,9 @@ test.each([
   { name: "a bug after the call", ends: [bug, bug], count: 1 },
   { name: "a broken connection and then a refusal", ends: [reset, down], count: 1 },
   { name: "a result that cannot be stored", ends: [() => () => {}], count: 1 },
+  { name: "a response that a schema refuses", ends: [() => z.number().parse("7"), down], count: 1 },
+  { name: "a gateway's timeout", ends: [() => Promise.reject(gatewayTimeout), down], count: 1 },
+  { name: "a response that breaks off", ends: [() => Promise.reject(aborted), down], count: 1 },
   { name: "two refusals", ends: [down, down], count: 2 },
 ])("after $name, a fork uses $count keys", async ({ ends, count }) => {
   const { keys, order } = charging(ends);
@@ -84,6 +90,20 @@ test.each([false, true])(
     expect([ids.size, shop.runtime.executions("vat")]).toEqual([1, 1]);
   },
 );
+
+test.each([
+  { end: reset, count: 1 },
+  { end: down, count: 2 },
+])("a step with one attempt uses $count uuids", async ({ end, count }) => {
+  const ids: string[] = [];
+  const order = workflow(async (ctx) => {
+    const id = ctx.uuid();
+    await ctx.step("charge", () => ids.push(id) === 1 && end(), { retry: { maximumAttempts: 1 } });
+  });
+  await using shop = await ended(order);
+  await shop.fork();
+  expect(new Set(ids).size).toBe(count);
+});
 
 test("from with afterFailure names the failure of a batch that threw without a cause", async () => {
   const paid: string[] = [];

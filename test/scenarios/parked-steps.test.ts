@@ -66,6 +66,7 @@ describeModes(CALL_MODES, (mode, test) => {
     await runtime.sleep("1h");
     await runtime.restart();
     await run.pause();
+    await expect(run.retry()).rejects.toThrow("resume the run first");
     await run.resume();
     await runtime.sleep("1d");
     expect(await run.describe()).toMatchObject({
@@ -267,6 +268,29 @@ describeModes(CALL_MODES, (mode, test) => {
         expect(await (await run.fork()).waitForCompletion()).toBe("charge receipt");
       }
       expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  for (const end of ["cancel", "terminate", "failStep", "success"] as const) {
+    test(`park: a step that may have taken effect is reported until it has a result (${end})`, async () => {
+      const bank = new Bank();
+      bank.error = new Error("socket hang up");
+      const workflow = parking(async (ctx) =>
+        ctx
+          .step("charge", bank.call("charge"), { retry: { initialInterval: "1h" } })
+          .catch(() => {}),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1d");
+      bank.error = end === "success" ? null : new Error("down");
+      if (end === "failStep") await run.failStep("charge");
+      else await run.retry();
+      await runtime.sleep("10s");
+      await runtime.restart();
+      if (end === "cancel" || end === "terminate") await run[end]();
+      await runtime.sleep("1m");
+      expect((await run.describe()).needsLook).toBe(end === "success" ? null : "parked");
     });
   }
 

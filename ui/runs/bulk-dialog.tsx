@@ -12,7 +12,7 @@ type BulkAction = BulkAnswer["do"];
 const BULK_TEXTS: Readonly<Record<BulkAction, string>> = {
   fork: "Fix the cause first. Each run continues from its failure, within the limits of its queue.",
   retry: "Each run makes its next attempt now, with the same idempotency key.",
-  fail: "Each workflow gets the last error of its step. It may catch it, undo its saga, or fail.",
+  fail: "Each workflow gets the last error of its step. It may catch it, undo its saga, or fail. Nothing undoes a step that has taken effect.",
   discard:
     "The dead letters with this cause are removed. Each graph continues without their results.",
   dismiss: ACTION_LABELS.dismiss.text,

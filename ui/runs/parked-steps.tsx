@@ -125,7 +125,10 @@ function Decision({ name, action, onSubmit, onClose }: DecisionProps) {
       onClose={onClose}
     >
       {isFail ? (
-        <p>The workflow gets the last error. It may catch it, undo its saga, or fail.</p>
+        <p>
+          The workflow gets the last error. It may catch it, undo its saga, or fail. If the step has
+          taken effect, nothing undoes that: complete it instead.
+        </p>
       ) : (
         <>
           <p>

@@ -113,7 +113,7 @@ import {
 import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
 import type { EventVisitor, RunReader } from "./run-reader.ts";
 import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
-import { settleStep } from "./step-calls.ts";
+import { refuseIfParked, settleStep } from "./step-calls.ts";
 import { StreamCalls } from "./stream-calls.ts";
 import { UnhandledCalls } from "./unhandled-calls.ts";
 import { hasUpdate, UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
@@ -391,6 +391,7 @@ export class GroupCalls implements WorkflowService {
     if (wasBlockedFork) await engine.runStatus.inspect(run);
     const mismatch = reader.mismatchOf(run);
     if (mismatch !== null) throw mismatch;
+    if (!hasSteps) refuseIfParked(run, this.#options.applyLoop.machine);
     if (hasSteps) {
       const requestId = this.#requestId(bounds);
       await this.#control(

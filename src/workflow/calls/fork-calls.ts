@@ -646,11 +646,11 @@ function delayIn(copied: readonly EventSummary[], start: RunStart): number | und
 }
 
 /** Returns the runs that seeded the function's random numbers before the fork point. */
-function seedsOf({ plan: { place, skipsAttempts }, start }: PlannedFork): EarlierSeed[] {
+function seedsOf({ plan: { place, keepsLastTurn }, start }: PlannedFork): EarlierSeed[] {
   const { runId, forkedFrom } = start;
-  if (place === 1 && !skipsAttempts) return [];
+  if (place === 1 && !keepsLastTurn) return [];
   // The turn that called the failed step keeps its values, which a service may have seen. That turn ends at the fork's Resume.
-  const copiedThrough = skipsAttempts && place > 1 ? place : place - 1;
+  const copiedThrough = keepsLastTurn && place > 1 ? place : place - 1;
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
   const next = forkedFrom?.dice[earlier.length] ?? { runId };
   return [...earlier, { before: copiedThrough, runId: next.runId }];

@@ -61,8 +61,8 @@ export interface ForkPlan {
   readonly renewed: readonly string[];
   /** Keys of the steps that may have had their effect, and keep their idempotency keys. */
   readonly keptKeys: readonly string[];
-  /** True if the attempts of the failed step are not copied. The fork's call of it still gets the old random values. */
-  readonly skipsAttempts: boolean;
+  /** True if the turn that called the failed step keeps its random values: its attempts are left out, or it may have had its effect. */
+  readonly keepsLastTurn: boolean;
   /** Keys of the steps that failed before the function threw an error of its own. They fail again in the fork. */
   readonly caught: readonly string[];
   /** Paths of the sagas that the old run began to undo after the fork point, if the fork finishes its clean-up. */
@@ -79,7 +79,7 @@ type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children" | "afterFai
   readonly hasSameInput: boolean;
   /** Key of the operation whose failure the fork repairs, if the caller has named it. */
   readonly failure?: string | undefined;
-  /** The lowest fork point that leaves out a step's attempts. */
+  /** The lowest fork point before which a turn can keep its random values. */
   readonly placeMin: number;
 };
 
@@ -139,7 +139,9 @@ export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const isChosen = choices.afterFailure !== undefined || from !== null;
   const failedKey = events[failedAt]?.key ?? "";
   const checks = checksOf(source, { place, kept, unknown, afterFailure, isChosen, failedKey });
-  const keys = { renewed, keptKeys, caught, skipsAttempts: place < found.place };
+  const keepsLastTurn =
+    place < found.place || (place >= choices.placeMin && unanswered.has(events[place]?.key ?? ""));
+  const keys = { renewed, keptKeys, caught, keepsLastTurn };
   return { place, kept, openChildren, undone, retracesUntil, afterFailure, checks, ...keys };
 }
 

@@ -12,6 +12,7 @@ import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { mayHoldUnhandled } from "../../machine/unhandled.ts";
 import { LEVELS } from "../../model/base/levels.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import { encodeCommand } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import {
@@ -68,7 +69,7 @@ export class MessageVerdicts {
     const isLive = progress?.state === "live" && executor?.state === "idle";
     // Under earlier rules, only its function or its history tells whether a run has messages.
     const mayHave = isLive
-      ? !executor.signals.isUnused
+      ? executor.signals.hasReceived
       : slot !== undefined || status === "timedOut";
     if (!run.is("hasMessages") && !mayHave) return;
     const isCompleted = status === "completed";
@@ -116,17 +117,17 @@ export class MessageVerdicts {
     return deciding;
   }
 
+  /** Never rejects. */
   async #decideIfDue({ workflowId, runNumber }: RunName): Promise<void> {
     const { applyLoop } = this.#options;
-    if (
-      !(await applyLoop.loaded().then(
-        () => true,
-        () => false,
-      ))
-    )
-      return;
-    const run = applyLoop.machine.findRun(workflowId, runNumber);
-    if (run !== undefined && this.isDue(run)) await this.decide(run);
+    try {
+      await applyLoop.loaded();
+      const run =
+        applyLoop.term === null ? undefined : applyLoop.machine.findRun(workflowId, runNumber);
+      if (run !== undefined && this.isDue(run)) await this.decide(run);
+    } catch {
+      // This node is closing. The next leader finds the run in the index.
+    }
   }
 
   #isSuspect(run: RunName): boolean {
@@ -139,7 +140,10 @@ export class MessageVerdicts {
     const { term } = applyLoop;
     if (verdict === null || term === null) return;
     const { workflowId, runNumber, runId } = run;
-    const unknown = proposals.knownLevel >= LEVELS.unknownMessages ? verdict.unknown : undefined;
+    // The run of a schedule is in no list, so nobody could dismiss it.
+    const isReported =
+      proposals.knownLevel >= LEVELS.unknownMessages && run.workflowName !== SCHEDULE_WORKFLOW;
+    const unknown = isReported ? verdict.unknown : undefined;
     const { unhandled } = verdict;
     const command = encodeCommand({
       type: "RunUnhandled",

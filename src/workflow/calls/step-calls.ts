@@ -1,7 +1,7 @@
 /** An operator's calls on one step: retrying it, and completing or failing it while it is parked. */
 import type { CallBounds, RunTarget, StepRequest } from "../../api/service.ts";
 import { RunEndedError, StepFailedError, StepNotParkedError } from "../../errors/index.ts";
-import type { RunView } from "../../machine/machine.ts";
+import type { Machine, RunView } from "../../machine/machine.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
@@ -78,6 +78,14 @@ export async function settleStep(
     };
   }
   return options.callRun({ type: "StepSettled", ...ref, key, outcome }, called, bounds);
+}
+
+/** Refuses a retry that would leave a step parked, as in a paused run. @throws {StepNotParkedError} */
+export function refuseIfParked(run: RunView, machine: Machine): void {
+  const parked = [...machine.pendingOperations(run)].find(({ progress }) => progress?.isParked);
+  if (parked === undefined) return;
+  const found = "that it is, but its run is paused; resume the run first";
+  throw new StepNotParkedError({ workflowId: run.workflowId, step: parked.key, found });
 }
 
 /** Finds the one step with this key or name that is parked; for a retry, also one that waits for its next attempt. */

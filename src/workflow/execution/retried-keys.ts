@@ -9,19 +9,18 @@ import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { attemptsIn, isUnanswered } from "../../model/failure.ts";
-import { ownCopy } from "../../util/slab.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation, OperationOptions, StepWork } from "./operation.ts";
 
 /** The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. */
-export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | CompletedChild>;
+export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | NodeChild>;
 
-/** A child that an earlier execution of a node has seen complete. */
-export interface CompletedChild {
+/** A child that an execution of a node has started. It may end after that execution. */
+export interface NodeChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Its encoded last command. */
-  readonly end: Uint8Array;
+  /** Its encoded last command, once it has completed. */
+  end?: Uint8Array;
 }
 
 /** Codes of failures after which the effect may stand: the outcome is unknown, or the result was refused. */
@@ -33,17 +32,20 @@ export class RetriedKeys {
   /** By the first segment of the keys of a node's operations. */
   readonly running: Map<string, NodeKeys> = new Map();
 
-  /** Called when the child of an operation has completed. */
-  childCompleted(key: string, child: CompletedChild): void {
+  /** The results of the children that are running. A continuation does not carry them over. */
+  readonly results: WeakMap<NodeChild, Promise<unknown>> = new WeakMap();
+
+  /** Called when an operation has started a child. Returns false outside of a node that may be retried. */
+  childStarted(key: string, child: NodeChild): boolean {
     const [head = ""] = key.split("/", 1);
-    this.running.get(head)?.set(key.slice(head.length), { ...child, end: ownCopy(child.end) });
+    return this.running.get(head)?.set(key.slice(head.length), child) !== undefined;
   }
 
-  /** Returns the child that the operation with this key takes over; undefined if it starts one. */
-  childOf(key: string): CompletedChild | undefined {
+  /** Returns the child that an earlier execution has started in the place of this key. */
+  childOf(key: string): NodeChild | undefined {
     const [head = ""] = key.split("/", 1);
     const known = this.running.get(head)?.get(key.slice(head.length));
-    return known && "end" in known ? known : undefined;
+    return known && "workflowId" in known ? known : undefined;
   }
 
   /** Called before an operation is created. */

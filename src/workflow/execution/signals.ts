@@ -127,6 +127,10 @@ export class Signals {
     return this.#running;
   }
 
+  get hasReceived(): boolean {
+    return this.#received > 0;
+  }
+
   /** True if there is no handler or wait, and no signal or update has been received. */
   get isUnused(): boolean {
     return this.#boxes.size === 0;

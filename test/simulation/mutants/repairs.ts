@@ -46,13 +46,13 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   }),
   mutant("parking: forgotten at the end", "a run returns without its charge, and looks fine", {
     file: "src/machine/run-end.ts",
-    original: "if (operation.progress?.isParked) (parked ??= []).push(operation.key);",
+    original: "if (isParked ?? isInDoubt) (parked ??= []).push(operation.key);",
     replacement: "",
     test: parked("park: a run that ends with a parked step needs attention ($end)"),
   }),
   mutant("parking: forgotten at a timeout", "a charge that may stand is cancelled in silence", {
     file: "src/machine/parked.ts",
-    original: "?.isOutcomeUnknown !== true) return;",
+    original: "?.isInDoubt !== true) return;",
     replacement: "!== null) return;",
     test: parked(
       "park: a timeout cancels it, and is reported if it may have taken effect (saga: $inSaga)",

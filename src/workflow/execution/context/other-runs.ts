@@ -46,9 +46,11 @@ import {
   encodePayload,
 } from "../../../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../../../util/assert.ts";
+import { ownCopy } from "../../../util/slab.ts";
 import type { CopiedChild, Operation, SendOrigin, SendOwner, SendWork } from "../operation.ts";
 import { suppressUnhandled } from "../promise-listeners.ts";
 import type { RegisteredWorkflow } from "../registry.ts";
+import type { NodeChild } from "../retried-keys.ts";
 import { endingOf } from "../run-ending.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
@@ -180,7 +182,7 @@ function childChoices(
   return { child, start };
 }
 
-/** In a retried graph node: returns the child that an earlier execution has seen complete in this place; null if there is none. */
+/** In a retried graph node: returns the child that an earlier execution has started in this place, if it is running or has completed. */
 function takeOverChild(
   calls: ScopeOperations,
   base: string,
@@ -189,11 +191,15 @@ function takeOverChild(
   const { executor, scope } = calls;
   const child = executor.retriedKeys?.childOf(`${scope.path}${base}#${scope.count(base, 0)}`);
   if (child === undefined || scope.cancelledBy !== null) return null;
-  scope.count(base);
   const { workflowId, runNumber, end } = child;
+  const running = executor.retriedKeys?.results.get(child);
+  const target = { definition, workflowId, runNumber };
+  if (end !== undefined || running !== undefined) scope.count(base);
+  if (end === undefined)
+    return running === undefined ? null : new ChildHandle(calls, target, running);
   const ending = endingOf("completed", decodeCommand(end, { group: 0, index: 0 }));
   const result = executor.decode(() => unwrapResult(workflowId, ending));
-  return new CompletedChildHandle(calls, { definition, workflowId, runNumber }, result);
+  return new CompletedChildHandle(calls, target, result);
 }
 
 /** `ctx.startWorkflow`. */
@@ -263,26 +269,30 @@ function awaitChild(
 ): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
   // A fork may start a copied child again, so only its end gives a time.
   let knownAt = copied === null ? executor.now : undefined;
-  const { promise } = executor.create({
+  const noted: NodeChild = { workflowId, runNumber };
+  const keys = executor.call.rules.keepsRetriedWork ? executor.retriedKeys : null;
+  const results = keys?.childStarted(key, noted) ? keys.results : null;
+  const { promise, isSettled } = executor.create({
     key,
     name,
     scope,
     calledAt,
     work: { type: "child", child, copied },
     hooks: {
+      cancelled: () => results?.delete(noted),
       answered: (event) => {
         if (event.type !== "ChildEnded") return undefined;
         knownAt = executor.now;
+        if (results?.delete(noted) && event.status === "completed") noted.end = ownCopy(event.end);
         const { cancelledBy } = scope;
         // The child was cancelled as requested.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
-        if (event.status === "completed" && executor.call.rules.keepsRetriedWork)
-          executor.retriedKeys?.childCompleted(key, { workflowId, runNumber, end: event.end });
         const last = decodeCommand(event.end, { group: 0, index: 0 });
         return unwrapResult(workflowId, endingOf(event.status, last));
       },
     },
   });
+  if (!isSettled) results?.set(noted, promise);
   return { ended: promise, knownAt: () => knownAt };
 }
 
