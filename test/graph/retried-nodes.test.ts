@@ -105,7 +105,8 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       const { pay: ship } = payment(down);
       const results: unknown[] = [];
       const flow = async (ctx: WorkflowContext): Promise<void> => {
-        const shipped = ctx.sleep("1s").then(() => ctx.step("ship", ship.execute, { retry }));
+        // It fails before the child has started.
+        const shipped = ctx.step("ship", ship.execute, { retry });
         const [result] = await Promise.all([ctx.runChild(slowCharging, undefined), shipped]);
         results[0] = result;
       };

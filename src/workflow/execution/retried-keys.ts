@@ -35,10 +35,11 @@ export class RetriedKeys {
   /** The results of the children that are running. A continuation does not carry them over. */
   readonly results: WeakMap<NodeChild, Promise<unknown>> = new WeakMap();
 
-  /** Called when an operation has started a child. Returns false outside of a node that may be retried. */
-  childStarted(key: string, child: NodeChild): boolean {
+  /** Returns the function that records the child of an operation, also after its node has failed; undefined outside of a node. */
+  childRecorder(key: string): ((child: NodeChild) => void) | undefined {
     const [head = ""] = key.split("/", 1);
-    return this.running.get(head)?.set(key.slice(head.length), child) !== undefined;
+    const keys = this.running.get(head);
+    return keys && ((child) => void keys.set(key.slice(head.length), child));
   }
 
   /** Returns the child that an earlier execution has started in the place of this key. */

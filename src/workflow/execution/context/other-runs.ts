@@ -126,12 +126,8 @@ export function startChild(
         const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
         const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const { ended, knownAt } = awaitChild(calls, operation, {
-          workflowId,
-          runNumber,
-          child,
-          copied,
-        });
+        const started = { workflowId, runNumber, child, copied, record };
+        const { ended, knownAt } = awaitChild(calls, operation, started);
         const { cancelledBy } = operation.scope;
         if (cancelledBy === null)
           return new ChildHandle(calls, { definition, workflowId, runNumber, knownAt }, ended);
@@ -144,6 +140,10 @@ export function startChild(
       },
     },
   });
+  const { keepsRetriedWork } = call.rules;
+  const record = keepsRetriedWork
+    ? calls.executor.retriedKeys?.childRecorder(operation.key)
+    : undefined;
   return operation.promise as Promise<ChildHandle>;
 }
 
@@ -260,18 +260,21 @@ function awaitChild(
     runNumber,
     child,
     copied,
+    record,
   }: {
     readonly workflowId: string;
     readonly runNumber: number;
     readonly child: ChildPolicy;
     readonly copied: CopiedChild | null;
+    /** Set in a graph node that may be retried. */
+    readonly record: ((child: NodeChild) => void) | undefined;
   },
 ): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
   // A fork may start a copied child again, so only its end gives a time.
   let knownAt = copied === null ? executor.now : undefined;
   const noted: NodeChild = { workflowId, runNumber };
-  const keys = executor.call.rules.keepsRetriedWork ? executor.retriedKeys : null;
-  const results = keys?.childStarted(key, noted) ? keys.results : null;
+  record?.(noted);
+  const results = record && executor.retriedKeys?.results;
   const { promise, isSettled } = executor.create({
     key,
     name,
