@@ -21,6 +21,8 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "pause",
     "resume",
     "retry",
+    "complete",
+    "fail",
     "discard",
     "fork",
     "rerun",

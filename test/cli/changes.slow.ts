@@ -203,7 +203,9 @@ test("describe names the command that retries an owed compensation, and dismiss 
   expect(described).toContain("; owes a compensation\n");
   await shell.run(/Retry it: (.*)/.exec(described)?.[1] ?? "false");
   await served.runtime.getRun("it's", { runNumber: 2 }).waitForCompletion();
-  expect(await shell.run("raftwork dismiss r-2")).toBe("r-2  dismissed\n");
+  expect(await shell.run("raftwork dismiss r-2")).toBe(
+    "r-2  dismissed. This run owes a compensation. That is given up.\n",
+  );
   expect((await served.runtime.countNeedsLook()).all).toBe(0);
 });
 

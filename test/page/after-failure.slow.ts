@@ -80,7 +80,7 @@ const block = async (round: number): Promise<string> => {
 
 task(shop, "replaces a blocked fork", { clicks: 2, prepare: block }, async (user) => {
   const { page, round, click } = user;
-  await page.locator(".status-banner").getByText("Fork with from: 1").waitFor();
+  await page.locator(".status-banner").getByText("ForkMismatchError").waitFor();
   await page.getByText("Kept from after the failure, and not run again: check, pay").waitFor();
   expect(await page.getByRole("button", { name: "Retry now" }).count()).toBe(0);
   await click(page.getByRole("button", { name: "Fork again" }));

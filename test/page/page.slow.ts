@@ -9,6 +9,7 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { newToken } from "../../src/server/access/tokens.ts";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
+import { asTerminalText } from "../../src/util/terminal-text.ts";
 import { openServed } from "../server/support/served.ts";
 import { suiteDirectory } from "../support/directories.ts";
 import { reservePort } from "../support/ports.ts";
@@ -197,10 +198,12 @@ test.each([`<img src=x onerror="document.title='run'">'"\u202e../=1+1`, "~refund
     const run = await runtime.startWorkflow("refund", 1, { workflowId: nasty });
     await run.signal(nasty, nasty);
     const { page, complaints } = await openPage(browser, server.url);
-    await row(page, nasty).click();
-    await page.getByRole("heading", { name: nasty, level: 1 }).waitFor();
-    await page.locator(".events button", { hasText: `signal ${nasty}` }).click();
-    expect(await page.locator(".value pre").textContent()).toBe(JSON.stringify(nasty));
+    // A control that would reverse the rest of its line is shown as an escape.
+    const shown = (text: string): string => text.replace("\u202e", asTerminalText("\u202e"));
+    await row(page, shown(nasty)).click();
+    await page.getByRole("heading", { name: shown(nasty), level: 1 }).waitFor();
+    await page.locator(".events button", { hasText: `signal ${shown(nasty)}` }).click();
+    expect(await page.locator(".value pre").textContent()).toBe(shown(JSON.stringify(nasty)));
     expect(await page.locator("img").count()).toBe(0);
     expect(await page.title()).toBe(`${nasty} · Raftwork`);
     expect(complaints).toEqual([]);
