@@ -14,7 +14,7 @@ import {
 import { TestRuntime } from "raftwork/testing";
 import { expect, test as plainTest } from "vitest";
 import type { Context } from "../support/workflows.ts";
-import { CALL_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
+import { attempts, CALL_MODES, describeModes, eventsOf, openIn } from "./modes.ts";
 
 const RETRY = { maximumAttempts: 2, initialInterval: "1s", jitter: "none" } as const;
 /** A step that parks by mistake fails the test at once. */
@@ -80,10 +80,10 @@ describeModes(CALL_MODES, (mode, test) => {
     expect((await runtime.listRuns({ needsLook: true })).runs).toHaveLength(1);
     expect(runtime.executions("after")).toBe(0);
 
-    const before = runtime.executions("charge");
+    const before = attempts(runtime, "charge");
     await run.retry();
     await runtime.sleep("1h");
-    expect(runtime.executions("charge") - before).toBeGreaterThanOrEqual(2);
+    expect(attempts(runtime, "charge") - before).toBeGreaterThanOrEqual(2);
     expect(await parkedOf(run)).toEqual(["step:charge#0"]);
     bank.error = null;
     await run.retry({ step: "charge" });

@@ -207,7 +207,7 @@ test("a step that no node can run is not called running", async () => {
   await expect
     .poll(() => describeRun("gpu"), EVENTUALLY)
     .toMatchObject({
-      standing: "Waiting to start render",
+      standing: 'Waiting to start render: no node with the label "gpu" can run it',
       pendingOperations: [{ startedAt: null }],
     });
 });
