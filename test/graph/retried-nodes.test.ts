@@ -17,6 +17,10 @@ const slowCharging = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
   return ctx.step("charge", () => "paid");
 });
 
+const paying = defineWorkflow({ name: "paying", version: 1 }, async (ctx, person: string) =>
+  ctx.step("pay", () => person),
+);
+
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   async function started(nodes: object, options: object = {}) {
     const graph = defineGraph<object, Record<string, unknown>>({
@@ -29,7 +33,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     });
     const limits = { historyEventsMax: 100, payloadBytesMax: 20_000, stepGrace: "10ms" } as const;
     const runtime = await TestRuntime.open({
-      workflows: [graph, charging, slowCharging],
+      workflows: [graph, charging, slowCharging, paying],
       replay,
       ...limits,
     });
@@ -117,6 +121,59 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect([results[0], shop.runtime.executions("charge")]).toEqual(["paid", 1]);
     },
   );
+
+  test("the timeout of a retried flow cancels the child that it has taken over", async () => {
+    const { pay: ship } = payment(down);
+    let limit: "10m" | "1d" = "1d";
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      const timeout = await ctx.step("limit", () => limit);
+      const charge = (scope: WorkflowContext) =>
+        scope.runChild(slowCharging, undefined, { workflowId: "child" });
+      const charged = ctx.scope("charge", charge, { timeout });
+      await Promise.all([charged, ctx.step("ship", ship.execute, { retry })]);
+    };
+    await using shop = await started({ pay: { flow } });
+    limit = "10m";
+    await shop.again();
+    await shop.runtime.sleep("2h");
+    const child = await shop.runtime.getRun("child").describe();
+    expect([child.runNumber, child.status]).toEqual([1, "cancelled"]);
+    expect(shop.runtime.executions("charge")).toBe(0);
+  });
+
+  test("a retried flow finds its children by their workflow ids, wherever it starts them", async () => {
+    const lists = [["a", "b"], ["c"], ["b", "d", "a"]];
+    const paid: unknown[] = [];
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      const people = await ctx.step("list", () => lists.shift() ?? []);
+      const results: unknown[] = [];
+      for (const one of people) results.push(await ctx.runChild(paying, one, { workflowId: one }));
+      await ctx.step("report", () => (paid.push(results) < 3 ? down() : undefined), { retry });
+    };
+    await using shop = await started({ pay: { flow } });
+    await shop.again();
+    await shop.again();
+    await shop.run.waitForCompletion();
+    expect(paid).toEqual([["a", "b"], ["c"], ["b", "d", "a"]]);
+    expect(shop.runtime.executions("pay")).toBe(4);
+  });
+
+  test("a retried flow that gives a child without an id another input is refused", async () => {
+    const people = ["a", "b", "a"];
+    const { pay: report } = payment(down);
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.runChild(paying, await ctx.step("next", () => people.shift() ?? ""));
+      await ctx.step("report", report.execute, { retry });
+    };
+    await using shop = await started({ pay: { flow } });
+    await shop.again();
+    await shop.runtime.restart();
+    const letters = await shop.runtime.getRun("w").query("raftwork:deadLetters");
+    expect(JSON.stringify(letters)).toMatch(/input of the child.*workflowId/);
+    await shop.again();
+    await shop.run.waitForCompletion();
+    expect(shop.runtime.executions("pay")).toBe(1);
+  });
 
   test("dead letters keep their own keys when the graph continues as new", async () => {
     const { keys, pay } = payment(never, never);

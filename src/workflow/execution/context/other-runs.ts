@@ -4,6 +4,7 @@
  * Each call is an operation. Its arguments are encoded at the call; the leader builds a command from them, which yields the outcome. A
  * child has a second operation under the same key, from its start to its end.
  */
+import { hash } from "node:crypto";
 import {
   type AnyWorkflow,
   type DefinitionDetails,
@@ -47,7 +48,14 @@ import {
 } from "../../../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../../../util/assert.ts";
 import { ownCopy } from "../../../util/slab.ts";
-import type { CopiedChild, Operation, SendOrigin, SendOwner, SendWork } from "../operation.ts";
+import {
+  checkVerdict,
+  type Operation,
+  type OperationWork,
+  type SendOrigin,
+  type SendOwner,
+  type SendWork,
+} from "../operation.ts";
 import { suppressUnhandled } from "../promise-listeners.ts";
 import type { RegisteredWorkflow } from "../registry.ts";
 import type { NodeChild } from "../retried-keys.ts";
@@ -106,12 +114,23 @@ export function startChild(
   if (typeof value === "string") assertWellFormed(value, `${field}: the workflow's name`);
   const { child, start } = childChoices(calls, options, field);
   const startArguments = { definition: value, input, options: start, scheduled };
-  const work = startWork(calls, startArguments, { field, child });
+  const { work, encoded } = startWork(calls, startArguments, { field, child });
   const name = nameOf(value);
   const { run, call } = calls.executor;
-  const earlier = takeOverChild(calls, countedAs("child", name), definition);
-  if (earlier !== null) return Promise.resolve(earlier);
-  const operation: Operation = calls.create(countedAs("child", name), {
+  const base = countedAs("child", name);
+  const retried = call.rules.keepsRetriedWork ? calls.executor.retriedKeys : undefined;
+  const key = retried && `${calls.scope.path}${base}#${calls.scope.count(base, 0)}`;
+  const record = key === undefined ? undefined : retried?.childRecorder(key);
+  if (key !== undefined && calls.scope.cancelledBy === null) {
+    const earlier = retried?.takeChild(key, start.workflowId);
+    if (earlier !== undefined) {
+      calls.scope.count(base);
+      record?.(earlier);
+      return takeOverChild(calls, earlier, { definition, encoded });
+    }
+  }
+  const inputHash = record && start.workflowId === undefined ? hashOf(encoded) : undefined;
+  const operation: Operation = calls.create(base, {
     name,
     work,
     hooks: {
@@ -126,8 +145,13 @@ export function startChild(
         const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
         const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const started = { workflowId, runNumber, child, copied, record };
-        const { ended, knownAt } = awaitChild(calls, operation, started);
+        const started = { workflowId, runNumber, ...(inputHash && { inputHash }) };
+        record?.(started);
+        const { ended, knownAt } = awaitChild(calls, operation, started, {
+          type: "child",
+          child,
+          copied,
+        });
         const { cancelledBy } = operation.scope;
         if (cancelledBy === null)
           return new ChildHandle(calls, { definition, workflowId, runNumber, knownAt }, ended);
@@ -140,10 +164,6 @@ export function startChild(
       },
     },
   });
-  const { keepsRetriedWork } = call.rules;
-  const record = keepsRetriedWork
-    ? calls.executor.retriedKeys?.childRecorder(operation.key)
-    : undefined;
   return operation.promise as Promise<ChildHandle>;
 }
 
@@ -182,24 +202,55 @@ function childChoices(
   return { child, start };
 }
 
-/** In a retried graph node: returns the child that an earlier execution has started in this place, if it is running or has completed. */
+/** In a retried graph node: returns the handle of a child that an earlier execution has started. */
 function takeOverChild(
   calls: ScopeOperations,
-  base: string,
-  definition: AnyWorkflow | null,
-): ChildHandle | null {
+  earlier: NodeChild,
+  { definition, encoded }: { definition: AnyWorkflow | null; encoded: () => Uint8Array },
+): Promise<ChildHandle> {
   const { executor, scope } = calls;
-  const child = executor.retriedKeys?.childOf(`${scope.path}${base}#${scope.count(base, 0)}`);
-  if (child === undefined || scope.cancelledBy !== null) return null;
-  const { workflowId, runNumber, end } = child;
-  const running = executor.retriedKeys?.results.get(child);
+  const { workflowId, runNumber, inputHash, end } = earlier;
   const target = { definition, workflowId, runNumber };
-  if (end !== undefined || running !== undefined) scope.count(base);
-  if (end === undefined)
-    return running === undefined ? null : new ChildHandle(calls, target, running);
-  const ending = endingOf("completed", decodeCommand(end, { group: 0, index: 0 }));
-  const result = executor.decode(() => unwrapResult(workflowId, ending));
-  return new CompletedChildHandle(calls, target, result);
+  const wait = executor.retriedKeys?.waits.get(earlier);
+  let handle: ChildHandle;
+  if (end === undefined) {
+    invariant(wait !== undefined, `no operation waits for the running child ${workflowId}`);
+    // The wait moves to this scope, whose timeout or saga must cancel the child.
+    const { key, name, calledAt, work } = wait;
+    executor.operations.take(key);
+    const { ended } = awaitChild(calls, { key, name, scope, calledAt }, earlier, work);
+    void suppressUnhandled(wait.promise);
+    wait.resolve(ended);
+    handle = new ChildHandle(calls, target, ended);
+  } else {
+    const ending = endingOf("completed", decodeCommand(end, { group: 0, index: 0 }));
+    const result = executor.decode(() => unwrapResult(workflowId, ending));
+    handle = new CompletedChildHandle(calls, target, result);
+  }
+  if (inputHash === undefined) return Promise.resolve(handle);
+  // The leader records the comparison, because an input may differ in a replay.
+  const decide = checkVerdict(() => {
+    if (hashOf(encoded) === inputHash) return;
+    throw new InvalidArgumentError({
+      field: "ctx.startChild: input",
+      expected: `the input of the child ${JSON.stringify(workflowId)}, which this node started here before it was retried`,
+      found:
+        "another input, and a new child may repeat its effects. A child with a workflowId is recognized by that",
+    });
+  });
+  const name = "raftwork:child";
+  const check = { name, work: { type: "verdict", decide }, hooks: { map: () => handle } } as const;
+  return calls.create(countedAs("condition", name), check).promise as Promise<ChildHandle>;
+}
+
+/** Returns "" for an input that cannot be encoded. */
+function hashOf(encoded: () => Uint8Array): string {
+  try {
+    return hash("sha256", encoded(), "base64");
+  } catch {
+    // The leader reports the error when it prepares the start.
+    return "";
+  }
 }
 
 /** `ctx.startWorkflow`. */
@@ -209,7 +260,8 @@ export function startOther(
 ): Promise<StartedHandle> {
   const field = "ctx.startWorkflow";
   const checked = optionsObject(field, options, { known: [...START_KEYS, "signal"] });
-  const work = startWork(calls, { definition, input, options: checked }, { field, child: null });
+  const start = { definition, input, options: checked };
+  const { work } = startWork(calls, start, { field, child: null });
   const { name } = definition;
   const { run, call } = calls.executor;
   const operation: Operation = calls.create(countedAs("send", name), {
@@ -254,60 +306,45 @@ export function getOther(
 /** Creates the operation that the end of a started child settles. */
 function awaitChild(
   { executor }: ScopeOperations,
-  { key, name, scope, calledAt }: Operation,
-  {
-    workflowId,
-    runNumber,
-    child,
-    copied,
-    record,
-  }: {
-    readonly workflowId: string;
-    readonly runNumber: number;
-    readonly child: ChildPolicy;
-    readonly copied: CopiedChild | null;
-    /** Set in a graph node that may be retried. */
-    readonly record: ((child: NodeChild) => void) | undefined;
-  },
+  { key, name, scope, calledAt }: Pick<Operation, "key" | "name" | "scope" | "calledAt">,
+  child: NodeChild,
+  work: OperationWork,
 ): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
   // A fork may start a copied child again, so only its end gives a time.
-  let knownAt = copied === null ? executor.now : undefined;
-  const noted: NodeChild = { workflowId, runNumber };
-  record?.(noted);
-  const results = record && executor.retriedKeys?.results;
-  const { promise, isSettled } = executor.create({
+  let knownAt = work.type === "child" && work.copied === null ? executor.now : undefined;
+  const waits = executor.retriedKeys?.waits;
+  const operation = executor.create({
     key,
     name,
     scope,
     calledAt,
-    work: { type: "child", child, copied },
+    work,
     hooks: {
-      cancelled: () => results?.delete(noted),
       answered: (event) => {
         if (event.type !== "ChildEnded") return undefined;
         knownAt = executor.now;
-        if (results?.delete(noted) && event.status === "completed") noted.end = ownCopy(event.end);
+        if (waits?.delete(child) && event.status === "completed") child.end = ownCopy(event.end);
         const { cancelledBy } = scope;
         // The child was cancelled as requested.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
         const last = decodeCommand(event.end, { group: 0, index: 0 });
-        return unwrapResult(workflowId, endingOf(event.status, last));
+        return unwrapResult(child.workflowId, endingOf(event.status, last));
       },
     },
   });
-  if (!isSettled) results?.set(noted, promise);
-  return { ended: promise, knownAt: () => knownAt };
+  waits?.set(child, operation);
+  return { ended: operation.promise, knownAt: () => knownAt };
 }
 
 /**
- * Returns the leader's work for starting a run.
+ * Returns the leader's work for starting a run, and the run's input.
  * @throws {InvalidArgumentError} for an invalid option.
  */
 function startWork(
   { executor }: ScopeOperations,
   { definition, input, options = {}, scheduled }: StartArguments<SignalledOptions>,
   { field, child }: { readonly field: string; readonly child: ChildPolicy | null },
-): SendWork {
+): { readonly work: SendWork; readonly encoded: () => Uint8Array } {
   const details = typeof definition === "string" ? undefined : checkDefinition(definition, field);
   if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
   const { payloadBytesMax: limitBytes } = executor.settings;
@@ -351,7 +388,8 @@ function startWork(
   };
   const starts = { workflowId: options.workflowId, definition };
   // A schedule reports the error and retries by itself.
-  return { type: "send", child, starts, prepare, retries: scheduled === undefined };
+  const retries = scheduled === undefined;
+  return { work: { type: "send", child, starts, prepare, retries }, encoded };
 }
 
 /**
