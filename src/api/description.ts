@@ -225,7 +225,7 @@ export interface RunDescription extends RunSummary {
   readonly forkedTo: ForkedRun | null;
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
-  /** Keys of up to 100 parked steps that it has ended with, or that got no result although they may have taken effect. Absent once it is dismissed or forked. */
+  /** Keys of up to 100 parked steps that it has ended with, or that got no result although they may have taken effect. Absent once it is dismissed, or a fork has taken them over. */
   readonly leftParked?: readonly string[] | undefined;
   /** Present while it has a parked step. */
   readonly waitingBehind?: WaitingBehind | undefined;

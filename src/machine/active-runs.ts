@@ -196,7 +196,8 @@ export class MachineRun implements ActiveRun, TailOwner {
   }
 
   set leftParked(keys: readonly string[]) {
-    leftKeys.set(this, keys);
+    if (keys.length > 0) leftKeys.set(this, [...new Set(keys)]);
+    else leftKeys.delete(this);
   }
 
   get executingSince(): number | undefined {

@@ -18,7 +18,7 @@ import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
 import { isSettledPromise, keepSettled, removePending } from "./operations.ts";
-import { noteGivenUp, settlingEvent } from "./parked.ts";
+import { noteGivenUp, noteResult, settlingEvent } from "./parked.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
 import { admitForCancel } from "./queues.ts";
 import {
@@ -110,6 +110,7 @@ function settleStep(run: MachineRun, command: StepSettled, changes: BatchChanges
   const checkpoint = settlingEvent(run, command, changes);
   if (checkpoint === null) return "repeated";
   if (command.outcome.type === "failure") noteGivenUp(run, command.key, changes);
+  noteResult(run, checkpoint, changes);
   appendEvent(run, entryOf(checkpoint, changes.machineTime), changes);
   removePending(run, command.key, changes);
   if (run.is("hasStreams")) endWriter(run, command.key, changes);

@@ -7,9 +7,10 @@
  * outcomes that the fork keeps (workflow/calls/fork-plan.ts). A queued fork stops after the copied events until it is admitted.
  */
 
-import { isChildKey } from "../model/base/operation-key.ts";
+import { isChildKey, scopeOfKey } from "../model/base/operation-key.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
 import type { Command, Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
+import { keyOwnerIn } from "../model/commands/fork-checks.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
@@ -78,7 +79,7 @@ export function startFork(
   changes: BatchChanges,
 ): MachineRun {
   supersede(newest, changes);
-  const { run, owed } = new Fork(command, source, changes).createRun(head);
+  const { run, owed, leftParked } = new Fork(command, source, changes).createRun(head);
   // A copy under another id does not take the ids of the messages, so their senders may still repeat them.
   const unhandled =
     run.workflowId === source.workflowId ? droppedOf(source, command) : source.unhandled;
@@ -86,14 +87,9 @@ export function startFork(
     indexOwing(source, source, false, changes);
     const isNewest = readHead(changes, source.workflowId).runNumber === source.runNumber;
     if (!(isNewest && isOpenFailure(source)))
-      indexOwing(
-        source,
-        { ...source, owed: undefined, leftParked: undefined, unhandled },
-        true,
-        changes,
-      );
+      indexOwing(source, { ...source, owed: undefined, leftParked, unhandled }, true, changes);
   }
-  noteFork({ ...source, owed, leftParked: undefined, unhandled }, run, changes);
+  noteFork({ ...source, owed, leftParked, unhandled }, run, changes);
   if (debtOf(source) !== null) changes.effects.push({ type: "debtChanged", runs: [source] });
   return run;
 }
@@ -146,8 +142,8 @@ class Fork {
     this.#recordOf = recordsOf(source, changes);
   }
 
-  /** Creates the run. `head` is the previous head of its workflow id. `owed` are the compensations that stay with the source. */
-  createRun(head: WorkflowHead): { run: MachineRun; owed: string[] } {
+  /** Creates the run. `head` is the previous head of its workflow id. `owed` and `leftParked` are the debts that stay with the source. */
+  createRun(head: WorkflowHead): { run: MachineRun; owed: string[] } & Pick<RunView, "leftParked"> {
     const changes = this.#changes;
     const { start, place, openChildren = [] } = this.#command;
     const { copiedThrough } = start.forkedFrom;
@@ -177,8 +173,22 @@ class Fork {
       awaitChild(run, { key, child: undefined }, changes);
     }
     const owed = this.#takeOverOwed(run, [...copied, ...kept]);
+    const leftParked = this.#takeOverParked(run);
     putRunRecord(run, changes);
-    return { run, owed };
+    return { run, owed, leftParked };
+  }
+
+  /**
+   * Gives the fork the source's parked steps, and returns those in scopes that get new idempotency keys. A result under a new key says
+   * nothing about the old attempts. A single step gets a new key only if all its attempts were refused.
+   */
+  #takeOverParked(run: MachineRun): string[] | undefined {
+    const { leftParked = [] } = this.#source;
+    const ownerOf = keyOwnerIn(this.#command.start.forkedFrom.inherited?.keyOwners ?? []);
+    const rest = leftParked.filter((key) => run.hasRunId(ownerOf(scopeOfKey(key)) ?? run.runId));
+    run.leftParked = leftParked.filter((key) => !rest.includes(key));
+    if (run.leftParked !== undefined) run.setFlag("inheritsParked");
+    return rest.length > 0 ? rest : undefined;
   }
 
   /** Gives the fork its share of the compensations that an ended source owes, and returns the rest. */

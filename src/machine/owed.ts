@@ -3,7 +3,7 @@
  * record has the keys. Only runs of replay rules 3 record which steps are compensations, so no other run owes any.
  *
  * A run also owes the messages that it has not handled (unhandled.ts) and a look at the parked steps that it has given up (parked.ts),
- * until it is forked, dismissed or removed.
+ * until a fork takes them over, or it is dismissed or removed.
  *
  * Invariant: an ended run that owes anything is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
  */

@@ -20,6 +20,7 @@ import {
   type TimerFired,
   type UpdateCompleted,
 } from "../model/commands/command.ts";
+import { RUN_FLAGS } from "../model/run-record.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
@@ -48,7 +49,7 @@ import {
   startAttempt,
 } from "./operations.ts";
 import { noteCompensation } from "./owed.ts";
-import { noteGivenUp } from "./parked.ts";
+import { noteGivenUp, noteResult } from "./parked.ts";
 import { answerRequest, forgetRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -79,7 +80,7 @@ export function applyToRun(
 ): CommandResult {
   const { command } = entry;
   switch (command.type) {
-    case "Checkpoint":
+    case "Checkpoint": {
       // An operator was first.
       if (command.unparkedBy === "stop" && run.pending(command.key) === undefined)
         return NOT_PENDING;
@@ -87,8 +88,11 @@ export function applyToRun(
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
       if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);
-      if (run.is("hasStreams")) endWriter(run, command.key, changes);
+      const { flags } = run;
+      if (flags & RUN_FLAGS.hasStreams) endWriter(run, command.key, changes);
+      if (flags & RUN_FLAGS.inheritsParked) noteResult(run, command, changes);
       return APPLIED;
+    }
     case "UpdateCompleted":
       return answerUpdate(run, { ...entry, command }, changes);
     case "StepAttemptStarted":

@@ -45,3 +45,10 @@ export function noteGivenUp(run: MachineRun, key: string, changes: BatchChanges)
   run.leftParked = [...leftParked, key];
   putRunRecord(run, changes);
 }
+
+/** Called with the outcome of a step. A result settles what a fork has taken over from its source. */
+export function noteResult(run: MachineRun, event: Checkpoint, changes: BatchChanges): void {
+  if (event.outcome.type !== "value" || !run.leftParked?.includes(event.key)) return;
+  run.leftParked = run.leftParked.filter((key) => key !== event.key);
+  putRunRecord(run, changes);
+}

@@ -567,6 +567,8 @@ export const RUN_FLAGS = {
   full: 4096,
   /** It has received a signal or an update. Only in runs with the rule `recordsDueVerdicts`. */
   hasMessages: 8192,
+  /** It is a fork that has taken over the `leftParked` of its source, and may still get results for them. */
+  inheritsParked: 16_384,
 } as const;
 
 /** The name of a flag. */

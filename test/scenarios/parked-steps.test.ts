@@ -271,6 +271,65 @@ describeModes(CALL_MODES, (mode, test) => {
     });
   }
 
+  for (const options of [{ workflowId: "copy" }, { from: 0 }]) {
+    test(`park: a fork with a new key leaves the report (${Object.keys(options).join()})`, async () => {
+      const bank = new Bank();
+      bank.error = new Error("socket hang up");
+      const workflow = parking((ctx) => ctx.step("charge", bank.call("charge")));
+      await using runtime = await openIn(mode, [workflow]);
+      await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });
+      const run = runtime.getRun("a", { runNumber: 1 });
+      await runtime.sleep("1h");
+      await run.terminate();
+      bank.error = null;
+      await (await run.fork(options)).waitForCompletion();
+      await runtime.restart();
+      expect(bank.keys.size).toBe(2);
+      expect((await run.describe()).leftParked).toEqual(["step:charge#0"]);
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, parked: 1 });
+      await run.dismiss();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  for (const end of ["cancel", "completeStep"] as const) {
+    test(`park: a fork reports the step that it has taken over until it has a result (${end})`, async () => {
+      const bank = new Bank();
+      bank.error = new Error("socket hang up");
+      const workflow = parking((ctx) => ctx.step("charge", bank.call("charge")));
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1h");
+      await run.terminate();
+      bank.error = new Error("down");
+      const fork = await run.fork();
+      await runtime.sleep("1h");
+      await runtime.restart();
+      await (end === "cancel" ? fork.cancel() : fork.completeStep("charge", "receipt"));
+      await runtime.sleep("1h");
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: end === "cancel" ? 1 : 0 });
+    });
+  }
+
+  for (const end of ["timeout", "failStep"] as const) {
+    test(`park: a fork that does not run the step again leaves a report (${end})`, async () => {
+      const bank = new Bank();
+      const workflow = parking(async (ctx) => {
+        const charge = (scope: Context) => scope.step("charge", timedOut);
+        await ctx.scope("limit", charge, { timeout: "2h" }).catch(() => {});
+        await ctx.step("mail", bank.call("mail"), { retry: { whenExhausted: "fail" } });
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1h");
+      if (end === "failStep") await run.failStep("charge");
+      await expect(run.waitForCompletion()).rejects.toThrow("the bank is down");
+      bank.error = null;
+      await (await run.fork()).waitForCompletion();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, parked: 1 });
+    });
+  }
+
   for (const end of ["cancel", "terminate", "failStep", "success"] as const) {
     test(`park: a step that may have taken effect is reported until it has a result (${end})`, async () => {
       const bank = new Bank();
