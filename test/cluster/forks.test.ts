@@ -11,7 +11,7 @@ import {
   FIELD_LEVELS,
 } from "../../src/model/commands/command-levels.ts";
 import { NodeCluster } from "../support/cluster.ts";
-import { openCluster } from "./open.ts";
+import { NODES, openCluster } from "./open.ts";
 
 const OLD: CommandLevels = {
   known: LEVELS.first,
@@ -209,4 +209,31 @@ test("a child with keepOnContinueAsNew starts when the upgrade is complete", asy
   await upgrade(at, "n3", [parent, waits]);
   await at.advance(1000);
   expect(await children()).toBe(1);
+});
+
+test("a fork that the leader can run is not replaced through a node on which it is blocked", async () => {
+  let isDown = true;
+  const job = (first: string) =>
+    defineWorkflow({ name: "job", version: 1 }, async (ctx) => {
+      await ctx.step(first, () => {});
+      const charge = () => (isDown ? Promise.reject(new Error("down")) : undefined);
+      await ctx.step("charge", charge, { retry: { maximumAttempts: 1 } });
+      await ctx.waitForSignal("go");
+    });
+  const world = await openCluster({ seed: 1, workflows: [job("fetch")] });
+  const leader = await world.waitForLeader();
+  await world.wait(world.node(leader).startWorkflow("job", undefined, { workflowId: "w" }));
+  await world.advance(1000);
+  isDown = false;
+  const fork = await world.wait(world.node(leader).getRun("w").fork());
+  await world.advance(1000);
+  const [other = ""] = NODES.filter((id) => id !== leader);
+  world.kill(other);
+  await world.wait(world.start(other, { workflows: [job("load")] }));
+  await expect(world.wait(world.node(other).getRun("w").fork({ from: 0 }))).rejects.toMatchObject({
+    code: "ERR_WORKFLOW_ALREADY_STARTED",
+  });
+  await world.wait(fork.signal("go"));
+  await world.wait(fork.waitForCompletion());
+  await world.close();
 });

@@ -15,6 +15,7 @@ import {
   PayloadTooLargeError,
   UnknownCommandError,
   UpgradeInProgressError,
+  WorkflowAlreadyStartedError,
 } from "../../errors/index.ts";
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
@@ -25,6 +26,7 @@ import {
   decodeCommand,
   encodeCommand,
   type StreamWrite,
+  type TerminateCall,
 } from "../../model/commands/command.ts";
 import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
@@ -33,6 +35,7 @@ import type { DropReason, ReplicatedLog } from "../../model/state/replicated-log
 import { unreachable } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
 import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leader/proposals.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import { remoteError } from "./call-answers.ts";
@@ -396,7 +399,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 // Dependencies for accepting calls that other nodes forward to this leader.
 
 interface AcceptDependencies extends CallDependencies {
-  readonly engine: { awaitsStep(run: ActiveRun, key: string): boolean };
+  readonly engine: {
+    awaitsStep(run: ActiveRun, key: string): boolean;
+    readonly runStatus: Pick<RunStatusReader, "inspect">;
+  };
 }
 
 /**
@@ -427,6 +433,12 @@ export async function acceptCall(
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
     return { type: "failed", failure: failureOf(error) };
   }
+  // During a deployment, a fork may be blocked only by the code of the node that wants to replace it.
+  if (command.type === "Terminate" && command.isReplaced && (await canRun(command, dependencies))) {
+    const { workflowId } = command;
+    const error = new WorkflowAlreadyStartedError({ workflowId, status: "running" });
+    return { type: "failed", failure: failureOf(error) };
+  }
   // Propose in the term in which validation started, however long it takes.
   const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, dependencies);
   const admitted = unhandled.concerns(command) ? await unhandled.admit(command) : command;
@@ -444,6 +456,17 @@ function isObsolete(
 ): boolean {
   const run = applyLoop.machine.activeRun(workflowId);
   return run !== undefined && !engine.awaitsStep(run, key);
+}
+
+/** True if the run is active, and this node has code that fits it. */
+async function canRun(
+  { workflowId, runNumber }: TerminateCall,
+  { applyLoop, engine }: AcceptDependencies,
+): Promise<boolean> {
+  const run = applyLoop.machine.activeRun(workflowId);
+  if (run?.runNumber !== runNumber) return false;
+  const { waitingFor, blockingError } = await engine.runStatus.inspect(run);
+  return waitingFor !== null && blockingError === null;
 }
 
 function proposeIn(

@@ -25,6 +25,7 @@ import type { Machine, RunView } from "../../machine/machine.ts";
 import { debtOf } from "../../machine/owed.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
+import { LEVELS } from "../../model/base/levels.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import { joinedStart } from "../../model/commands/call-commands.ts";
@@ -39,6 +40,7 @@ import {
   START_KEY,
 } from "../../model/commands/command.ts";
 import { undecidedKeys } from "../../model/commands/fork-checks.ts";
+import { levelOfAll } from "../../model/commands/members.ts";
 import type { Parking } from "../../model/commands/run-commands.ts";
 import { isInstance } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -172,6 +174,9 @@ export class RunReader {
     const error = this.blockedBy(run);
     if (isInstance(error, ForkMismatchError)) return error.from;
     if (!isInstance(error, NonDeterminismError)) return null;
+    // An older leader would terminate the fork even if its own code fits it.
+    if (levelOfAll(this.#options.applyLoop.machine.members().members) < LEVELS.forkKeys)
+      return null;
     const found = this.findRun(run.workflowId, run.runNumber);
     const start = found && this.eventAt(found, 0)?.command;
     return start?.type === "RunStart" && start.forkedFrom !== undefined ? error.historyIndex : null;
