@@ -371,20 +371,25 @@ const UNANSWERED_CLASS =
 const UNANSWERED_MESSAGE =
   /\b(?:aborted|timed out|socket hang up|premature close|ECONNRESET|50[24])\b/i;
 
+/** A client error is the service's answer, whatever its text says. Proxies send 408 and 499 in its place. */
+const REFUSAL_STATUS = /^4(?!08|99)\d\d$/;
+
 /**
  * True if an attempt ended without the service's answer, so it may have taken effect: it timed out or was aborted, its connection broke, a
  * gateway answered in place of the service, its result could not be stored, or it threw what a bug or a schema throws after the call.
  */
 export function isUnanswered(failure: Failure): boolean {
+  let [soundsUnanswered, isRefused] = [false, false];
   for (let one: Failure | null = failure; one !== null; one = one.cause) {
     const names = [one.name, ...notesOf(one.fields)];
     if (UNANSWERED_CODE.test(one.code) || names.some((name) => UNANSWERED_CLASS.test(name)))
       return true;
     const { status, statusCode = status } = readFields(one.fields);
-    if (statusCode === 502 || statusCode === 504 || UNANSWERED_MESSAGE.test(one.message))
-      return true;
+    if (statusCode === 502 || statusCode === 504) return true;
+    soundsUnanswered ||= UNANSWERED_MESSAGE.test(one.message);
+    isRefused ||= typeof statusCode === "number" && REFUSAL_STATUS.test(`${statusCode}`);
   }
-  return false;
+  return soundsUnanswered && !isRefused;
 }
 
 /** Returns the number of attempts of a step that has failed; 0 for any other failure. */

@@ -15,6 +15,7 @@ const reset = (): never => {
 };
 const gatewayTimeout = Object.assign(new Error("no"), { status: 504 });
 const aborted = Object.assign(new Error("stream has been aborted"), { code: "ERR_BAD_RESPONSE" });
+const declined = Object.assign(new Error("aborted by the issuer"), { statusCode: 402 });
 const bug = (): never => {
   throw new TypeError("Cannot read properties of undefined");
 };
@@ -52,6 +53,7 @@ test.each([
   { name: "a response that a schema refuses", ends: [() => z.number().parse("7"), down], count: 1 },
   { name: "a gateway's timeout", ends: [() => Promise.reject(gatewayTimeout), down], count: 1 },
   { name: "a response that breaks off", ends: [() => Promise.reject(aborted), down], count: 1 },
+  { name: "a refusal that says aborted", ends: [() => Promise.reject(declined), down], count: 2 },
   { name: "two refusals", ends: [down, down], count: 2 },
 ])("after $name, a fork uses $count keys", async ({ ends, count }) => {
   const { keys, order } = charging(ends);
