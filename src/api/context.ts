@@ -167,10 +167,10 @@ export type StepFn<T> = (step: StepContext) => T | Promise<T>;
 /** A named value of a run. Every assignment is a checkpoint. */
 export interface ReplicatedVar<T> {
   /**
-   * The value assigned last, even if that assignment is not committed yet, as a private copy. Assign with `set` or `update`.
+   * The value assigned last, even if that assignment is not committed yet, as a private copy. Change it with `set`, `update` or `append`.
    *
-   * Plain data is frozen. A value that contains a Map, a Set, a Date or bytes cannot be frozen, so each read returns a fresh copy, and
-   * changing that copy has no effect.
+   * Plain data is frozen. A value that contains a Map, a Set, a Date or bytes cannot be frozen, but changing one of those does not
+   * change the variable.
    */
   readonly value: T;
   /**
@@ -194,6 +194,18 @@ export interface ReplicatedVar<T> {
    * ```
    */
   update(next: (current: T) => T): Promise<T>;
+  /**
+   * Adds items to the end of a variable that holds an array. Only the items are stored, so the cost does not grow with the list. Resolves
+   * when they are committed.
+   *
+   * @throws {InvalidArgumentError} if the value is not an array.
+   * @example
+   * ```ts
+   * const notes = await ctx.replicatedVar<string[]>("notes", []);
+   * await notes.append("packed", "shipped");
+   * ```
+   */
+  append<Item>(this: { readonly value: readonly Item[] }, ...items: NoInfer<Item>[]): Promise<void>;
 }
 
 /** Options of a scope. */

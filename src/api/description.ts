@@ -282,6 +282,8 @@ export interface HistoryEvent {
   readonly startedAt?: number | undefined;
   /** True if `value` describes a thrown error, rather than a value that looks like one. */
   readonly hasFailed?: true | undefined;
+  /** True for an `append` to a variable. `value` is then the array of the new items. */
+  readonly isAppend?: true | undefined;
   /** Set for the attempt after which a step was parked, and for the outcome that an operator then gave it. */
   readonly parking?: "parked" | "byOperator" | undefined;
   /** On the first event of a forked run: the run from which the following events were copied. */

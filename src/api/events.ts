@@ -89,6 +89,8 @@ export interface RuntimeEvents extends GraphNodeEvents {
     readonly key: string;
     /** The operation's value; undefined if it failed. Like `result` of `workflowCompleted`, it is decoded when read and not enumerable. */
     readonly value?: unknown;
+    /** True for an `append` to a variable. `value` is then the array of the new items. */
+    readonly isAppend?: true;
   };
   /** An attempt of a step failed. */
   stepFailed: {

@@ -45,6 +45,7 @@ export function encodedEvent({ seq, machineTime, command }: RunEvent): EncodedEv
     value,
     payload,
     ...(tookMs === undefined ? {} : { startedAt: machineTime - tookMs }),
+    ...(command.type === "Checkpoint" && "isAppend" in command.outcome && { isAppend: true }),
     ...("parking" in command && { parking: "parked" }),
     ...("unparkedBy" in command && command.unparkedBy === "operator" && { parking: "byOperator" }),
     ...(isFailure(command) ? { hasFailed: true } : {}),

@@ -288,12 +288,14 @@ function bandLine(row: VariableRow, axis: Axis, width: number): string {
   if (isCurve) return curveLine(row, axis, width);
   let line = "";
   let taken = 0;
-  for (const { from, to, value } of bands) {
+  for (const band of bands) {
+    const { from, to } = band;
     const at = Math.min(width - 1, Math.floor(axis.positionOf(from)));
     const end = to === null ? width : Math.floor(axis.positionOf(to));
     // Skip a value that lasted for less than one column.
     if (end <= at && to !== null) continue;
     const available = end - at - 1;
+    const { value } = band;
     const text = typeof value === "string" ? value : valueText(value, width);
     const shown = available < 1 ? "" : cutText(oneLine(text), available);
     line += `${" ".repeat(Math.max(0, at - taken))}|${shown}`;

@@ -90,5 +90,6 @@ function whatOf(event: HistoryEventAnswer): string {
   if (event.type === "AttributesSet") return "attributes set";
   if (event.type !== "Checkpoint" || event.key === null) return eventText(event);
   const operation = operationName(event.key);
-  return operation.kind === "var" ? `${occurrenceName(operation)} set` : eventText(event);
+  if (operation.kind !== "var") return eventText(event);
+  return `${occurrenceName(operation)} ${event.isAppend ? "appended" : "set"}`;
 }

@@ -13,11 +13,14 @@ export class HistoryLimitError extends RaftworkError {
     historyBytesMax: number;
     historyLength: number;
     historyBytes: number;
+    /** What takes most of it, such as `variable "messages"`. */
+    filledBy?: string | undefined;
   }) {
     super(
       `Expected the history of workflow ${JSON.stringify(found.workflowId)} to stay within ` +
         `${found.historyEventsMax} events (historyEventsMax) and ${found.historyBytesMax} bytes (historyBytesMax), ` +
-        `got ${found.historyLength} events and ${found.historyBytes} bytes`,
+        `got ${found.historyLength} events and ${found.historyBytes} bytes` +
+        (found.filledBy === undefined ? "" : `; the largest part is ${found.filledBy}`),
     );
     this.workflowId = found.workflowId;
   }

@@ -46,6 +46,7 @@ import {
   type Renewal,
   UNDO_RATIO,
 } from "./renewal.ts";
+import { RewrittenKeys } from "./rewritten-keys.ts";
 import { assertFits, SizeWatch, sizeOf, stateWithin } from "./state-size.ts";
 
 /** The input of a run, apart from its first nodes. */
@@ -99,6 +100,7 @@ export class Interpreter {
   /** Share of the history limit below which it does not try that, because the input for the next run was too large. */
   #renewsFrom = 0;
   readonly #size: SizeWatch;
+  readonly #rewritten: RewrittenKeys;
   #failure: { readonly error: unknown } | null = null;
   /** True while `#advance` is on the stack; its loop picks up new items. */
   #isAdvancing = false;
@@ -116,6 +118,7 @@ export class Interpreter {
       conflicts: renewal?.conflicts,
     });
     this.#size = new SizeWatch(this.#support.payloadBytesMax);
+    this.#rewritten = new RewrittenKeys(plan.reducers, this.#support.historyBytesMax);
     this.#joins = new Joins(plan.joins, renewal?.joined);
     this.#keys = new Set(renewal?.keys);
     this.#counts = new Map(renewal?.counts);
@@ -528,6 +531,8 @@ export class Interpreter {
       this.#support.checkHeld();
       const err = this.#size.check(this.#state.value, outcome);
       if (err !== null) this.#ctx.logger.warn({ id, err }, TOO_LARGE);
+      for (const key of this.#rewritten.check(outcome, this.#ctx.history.bytes))
+        this.#ctx.logger.warn({ id, key }, GROWS);
     }
     const endedAt = this.#ctx.now();
     this.#executed.push(
@@ -767,6 +772,8 @@ export class Interpreter {
   }
 }
 
+const GROWS =
+  "a key of the graph's state is stored whole with each change and keeps growing; in a new version, give it a reducer and return only the new items in update";
 const TOO_LARGE =
   "the state of a graph does not fit into a value; the graph fails unless it shrinks";
 

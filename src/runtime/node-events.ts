@@ -129,7 +129,8 @@ export function nodeListener({ events, host, joining }: NodeListenerOptions): Gr
     },
     checkpointSet: ({ workflowId, runNumber }, key, outcome) => {
       if (!events.has("checkpointSet")) return;
-      const event = { workflowId, runNumber, key };
+      const isAppend = outcome.type === "value" && outcome.isAppend;
+      const event = { workflowId, runNumber, key, ...(isAppend && { isAppend }) };
       if (outcome.type === "value") defineLazy(event, "value", outcome.payload);
       runs.emit("checkpointSet", event);
     },

@@ -36,10 +36,11 @@ export function eventText(event: ShownEvent, config = ""): string {
     return `update ${name} ${event.hasFailed ? "failed" : "completed"}`;
   if (operation.kind === "child") return `${config || `child ${name}`} ${childText(event)}`;
   if (type !== "Checkpoint") return `${plain} ${name}`;
-  if (operation.kind === "var" && event.preview !== undefined) {
-    return `${name} = ${event.preview.text.slice(0, VALUE_CHARACTERS_MAX)}…`;
+  if (operation.kind === "var") {
+    const start = event.preview?.text.slice(0, VALUE_CHARACTERS_MAX);
+    const text = start === undefined ? valueText(value, VALUE_CHARACTERS_MAX) : `${start}…`;
+    return `${name} ${event.isAppend ? "+=" : "="} ${text}`;
   }
-  if (operation.kind === "var") return `${name} = ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (operation.kind === "patch") return `patch: ${name}`;
   if (event.model !== undefined) return `${name}: ${tokensText([event.model])}`;
   return `${name} ${event.hasFailed ? "failed" : "done"}`;
@@ -72,7 +73,7 @@ function timerText({ kind }: OperationName, name: string): string {
 export interface ShownEvent extends Omit<HistoryEvent, "value"> {
   readonly value?: unknown;
   /** Start of a long value as JSON text, in place of `value`. */
-  readonly preview?: { readonly text: string } | undefined;
+  readonly preview?: { readonly text: string; readonly bytes: number } | undefined;
   readonly model?: { readonly inputTokens: number; readonly outputTokens: number } | undefined;
 }
 

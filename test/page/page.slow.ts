@@ -329,3 +329,20 @@ test("a long value is shown as a preview with its size, and in full on request",
   expect(complaints).toEqual([]);
   await page.context().close();
 });
+
+test("a list that is appended to is shown whole, also at an earlier event", async () => {
+  const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx) => {
+    const stops = await ctx.replicatedVar("stops", ["depot"]);
+    await stops.append("hub");
+    await stops.append("van", "door");
+  });
+  await using served = await openServed([parcel]);
+  await served.runtime.runWorkflow(parcel, undefined, { workflowId: "p" });
+  const { page, complaints } = await openPage(browser, `${served.server.url}?run=p`);
+  await page.locator(".variables dd", { hasText: '["depot","hub","van","door"]' }).waitFor();
+  await page.locator(".history").getByText('stops += ["hub"]').click();
+  await page.getByRole("heading", { name: /^Variables at \+/ }).waitFor();
+  expect(await page.locator(".variables dd").allTextContents()).toEqual(['["depot","hub"]']);
+  expect(complaints).toEqual([]);
+  await page.context().close();
+});

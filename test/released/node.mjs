@@ -154,6 +154,16 @@ const bill = defineWorkflow({ name: "bill", version: 1 }, async (ctx) => {
   });
 });
 
+/** Releases have no `append`. */
+const diary = defineWorkflow({ name: "diary", version: 1 }, async (ctx) => {
+  const notes = await ctx.replicatedVar("notes", []);
+  ctx.onQuery("notes", () => notes.value);
+  for (;;) {
+    const note = await ctx.waitForSignal("note");
+    await (notes.append?.(note) ?? notes.update((all) => [...all, note]));
+  }
+});
+
 /** Ends as soon as it has charged. */
 const checkout = defineWorkflow({ name: "checkout", version: 1 }, async (ctx) => {
   const charged = ctx.step("charge", effect(ctx, "charge"));
@@ -210,6 +220,7 @@ const opened = WorkflowRuntime.open({
     ledger,
     checkout,
     bill,
+    diary,
     ...graphs(),
   ],
   logLevel: "warn",
@@ -277,6 +288,11 @@ const CALLS = {
   recordHistory: async (runtime, workflowId) => {
     const testing = await import(pathToFileURL(join(build, exports["./testing"].default)).href);
     return testing.recordHistory(runtime.getRun(workflowId).history());
+  },
+  appends: async (runtime, workflowId) => {
+    let count = 0;
+    for await (const { isAppend } of runtime.getRun(workflowId).history()) if (isAppend) count += 1;
+    return count;
   },
   count: (runtime, filter) => runtime.countRuns(filter),
   broadcast: (runtime) => runtime.broadcastCommand({ command: "sender", timeout: "5m" }),

@@ -419,7 +419,8 @@ interface BandBox {
 /** Returns the boxes of a variable's bands, with their values where these fit. Adjacent bands under 2 px wide are merged. */
 function bandBoxes({ bands }: VariableRow, axis: Axis, end: number): BandBox[] {
   const boxes: BandBox[] = [];
-  for (const { from, to, value, index } of bands) {
+  for (const band of bands) {
+    const { from, to, index } = band;
     const x = axis.positionOf(from) + 1;
     const width = axis.positionOf(to ?? end) - x - 1;
     const last = boxes.at(-1);
@@ -429,6 +430,7 @@ function bandBoxes({ bands }: VariableRow, axis: Axis, end: number): BandBox[] {
       } else boxes.splice(-1, 1, { ...last, width: x + 2 - last.x });
       continue;
     }
+    const { value } = band;
     const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "");
     const isShort = text.length < 200 && textWidth(text) + 1.5 * BAND_PADDING <= width;
     boxes.push({ x, width: Math.max(2, width), text: isShort ? text : "", index });

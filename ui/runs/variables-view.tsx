@@ -1,11 +1,11 @@
 /** The replicated variables of the open run, now or at the selected event. */
 
-import type { HistoryEventAnswer, ValuePreview } from "../../src/http/answers.ts";
+import type { ValuePreview } from "../../src/http/answers.ts";
 import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
 import { follow, linkTo, navigate } from "../app/address.ts";
 import { isGraph } from "../graph/graph-run.ts";
-import { events, run, selectedEvent, timeline } from "./open-run.ts";
+import { run, selectedEvent, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
@@ -26,7 +26,7 @@ export function VariablesView() {
     // The cards above show the pending approval requests.
     const isOnCards = variable.name === "approvals" && moment === null && run.value?.approvals;
     if (band === undefined || isOnCards) return [];
-    return [{ name: variable.name, value: band.value, event: events.value[band.index] }];
+    return [{ name: variable.name, value: band.value, preview: band.preview, index: band.index }];
   });
   const hasAny = (timeline.value?.variables.length ?? 0) > 0;
   const emptyText = run.value?.approvals ? "Only the requests above." : "No variables.";
@@ -86,20 +86,21 @@ interface ValuesProps extends Pick<ValueSectionProps, "isSearchable"> {
   readonly rows: readonly {
     readonly name: string;
     readonly value: unknown;
-    /** The event that set a variable. */
-    readonly event?: HistoryEventAnswer | undefined;
+    readonly preview?: ValuePreview | undefined;
+    /** Index of the event that set a variable. */
+    readonly index?: number;
   }[];
 }
 
 function Values({ rows, isSearchable }: ValuesProps) {
   return (
     <dl>
-      {rows.map(({ name, value, event }) => {
+      {rows.map(({ name, value, preview, index = 0 }) => {
         const text =
-          event?.preview === undefined ? (
+          preview === undefined ? (
             valueText(value, CHARACTERS_MAX)
           ) : (
-            <LongValue preview={event.preview} index={event.index} />
+            <LongValue preview={preview} index={index} />
           );
         const isPlain = ["string", "number", "boolean"].includes(typeof value);
         const sameValue = { q: `${name}=${String(value)}`, show: "all" } as const;

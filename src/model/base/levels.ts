@@ -72,6 +72,8 @@ export const LEVELS = {
   givenUpAttempts: 6,
   /** `StepAttemptFailed.parking`, StepSettled and `Resume.stepKey`. Until then, a step that would park pauses its run. */
   parkedSteps: 6,
+  /** `Checkpoint.isAppend`. Older members would take the items for the whole list. */
+  appends: 6,
   /** `RunUnhandled.unknown`, for which a run needs attention. */
   unknownMessages: 6,
   /** `RunContinueAsNew.owed`, for which a run needs attention. */

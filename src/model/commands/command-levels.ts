@@ -59,6 +59,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
     ]),
   ],
   // Checkpoint.unparked_by is not listed, because it follows a parking, and every checkpoint would have to be scanned.
+  // Nor is Checkpoint.is_append: the leader proposes the whole list below its level.
   // StepAttemptFailed: uncounted, parking.
   [
     4,

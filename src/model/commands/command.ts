@@ -87,9 +87,15 @@ export interface Failure {
 }
 
 /** The result of an operation or a run. `payload` is encoded by payload-codec.ts. */
-export type Outcome =
-  | { readonly type: "value"; readonly payload: Uint8Array }
-  | { readonly type: "failure"; readonly failure: Failure };
+export type Outcome = ValueOutcome | { readonly type: "failure"; readonly failure: Failure };
+
+/** The outcome of an operation that has succeeded. */
+export interface ValueOutcome {
+  readonly type: "value";
+  readonly payload: Uint8Array;
+  /** Only in a Checkpoint of a variable: the payload is an array of items to add to its list. */
+  readonly isAppend?: true | undefined;
+}
 
 /** The run that a command belongs to. */
 export interface RunRef {

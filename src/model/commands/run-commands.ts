@@ -259,6 +259,8 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
           unparkedBy,
         };
       }
+      if (outcome.type === "value" && outcome.isAppend)
+        return { workflowId, runId, key, value: outcome.payload, isAppend: true };
       return outcome.type === "value"
         ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs, call }
         : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs, call };
@@ -381,6 +383,8 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   // No spread in the most frequent commands: after one, each property is added on the slow path.
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
+  if (wire.isAppend && outcome.type === "value")
+    return { type: "Checkpoint", workflowId, runId, key, outcome: { ...outcome, isAppend: true } };
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
   if (wire.call) {
     const call = callFactsFromWire(wire.call);

@@ -288,6 +288,7 @@ const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
   given: v.optional(v.object({ value: v.optional(value), preview: v.optional(preview) })),
   startedAt: v.optional(v.number()),
   hasFailed: v.optional(v.literal(true)),
+  isAppend: v.optional(v.literal(true)),
   parking: v.optional(v.picklist(["parked", "byOperator"])),
   stack: v.optional(stack),
   model: v.optional(

@@ -254,7 +254,7 @@ type ValueLimits = Pick<HistoryPage, "view" | "valueBytesMax" | "stacks">;
 
 function eventAnswer(node: ServedNode, stored: RunEvent, limits: ValueLimits): HistoryEventAnswer {
   const event = encodedEvent(stored);
-  const { index, time, type, key, startedAt, hasFailed, parking } = event;
+  const { index, time, type, key, startedAt, hasFailed, isAppend, parking } = event;
   const { value, preview } = valueOf(event, limits);
   const failure = limits.stacks && failureInEvent(stored.command);
   const model = limits.view.areHidden ? null : modelCallOf(stored);
@@ -267,6 +267,7 @@ function eventAnswer(node: ServedNode, stored: RunEvent, limits: ValueLimits): H
     ...(preview === undefined ? {} : { preview }),
     ...(startedAt === undefined ? {} : { startedAt }),
     ...(hasFailed === undefined ? {} : { hasFailed }),
+    ...(isAppend && { isAppend }),
     ...(parking && { parking }),
     ...(failure && limits.stacks && { stack: stackOf(failure, limits.stacks.editor) }),
     ...(model && { model }),

@@ -29,7 +29,7 @@ import { LEVELS } from "../../model/base/levels.ts";
 import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import { joinedStart } from "../../model/commands/call-commands.ts";
-import type { RunStart } from "../../model/commands/command.ts";
+import type { RunStart, ValueOutcome } from "../../model/commands/command.ts";
 import {
   type Command,
   DEAD_LETTERS_KEY,
@@ -80,7 +80,9 @@ import {
 import type { StateRow } from "../../model/state/state-reader.ts";
 import { readRow, readValue } from "../../model/state/state-rows.ts";
 import { decodeWithoutTypes, encodePayload } from "../../model/values/payload-codec.ts";
+import { joinedPayload, type VariablePart } from "../../model/variable-value.ts";
 import { invariant } from "../../util/assert.ts";
+import { addAssignment } from "../../util/assignments.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunMatch } from "../../util/search-text.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
@@ -237,7 +239,7 @@ export class RunReader {
     const run = applyLoop.machine.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
     const isRunning = run.status === "running";
-    const variables = new Map<string, { payload: Uint8Array; count: number }>();
+    const variables = new Map<string, VariablePart[]>();
     let start: Command | undefined;
     const [unhandled, unknown] = [new Set(run.unhandled), new Set(run.unknownMessages)];
     const unhandledMessages: UnhandledMessage[] = [];
@@ -265,7 +267,7 @@ export class RunReader {
         if (command.type === "Signal" && unconsumed.has(event.seq))
           unconsumedSignals.push({ name: command.name, index: event.seq, time: event.machineTime });
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
-          noteVariable(variables, command.key, command.outcome.payload);
+          noteVariable(variables, command.key, command.outcome);
         }
       }
     }
@@ -278,7 +280,7 @@ export class RunReader {
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
-      variables: new Map([...variables].map(([name, { payload }]) => [name, payload])),
+      variables: new Map([...variables].map(([name, parts]) => [name, joinedPayload(parts, name)])),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, lastStart?.attributes ?? null),
       memo: initial?.memo ?? null,
@@ -674,19 +676,18 @@ function kindOf(key: string): string {
 }
 
 function noteVariable(
-  variables: Map<string, { payload: Uint8Array; count: number }>,
+  variables: Map<string, VariablePart[]>,
   key: string,
-  payload: Uint8Array,
+  { payload, isAppend }: ValueOutcome,
 ): void {
   // Most checkpoints are not for variables, so check the prefix before parsing the key.
   const own = key.lastIndexOf("/") + 1;
   if (!key.startsWith("var:", own)) return;
   const { name, count } = parseOperationKey(key);
   const shown = key.slice(0, own) + (name ?? "");
-  const before = variables.get(shown);
-  if (before === undefined || before.count < (count ?? 0)) {
-    variables.set(shown, { payload, count: count ?? 0 });
-  }
+  const parts = variables.get(shown) ?? [];
+  addAssignment(parts, { number: count ?? 0, isAppend: isAppend === true, payload });
+  variables.set(shown, parts);
 }
 
 // Listings take running runs from memory. On disk their rows lie among the deleted rows of recently ended runs, and skipping those takes

@@ -27,6 +27,7 @@ import type {
   Sent,
   SentCall,
   TimerSet,
+  ValueOutcome,
 } from "../../model/commands/command.ts";
 import { errorOf, failureOf, isGivenUp, isInstance, isUnanswered } from "../../model/failure.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
@@ -152,6 +153,8 @@ export type OperationWork =
       readonly type: "assign";
       readonly outcome: Outcome;
       readonly requestId?: Uint8Array | undefined;
+      /** For an append: returns the outcome that assigns the whole list instead. */
+      readonly whole?: () => Outcome;
       /** It is committed even if its scope is cancelled meanwhile. */
       readonly outlivesCancel?: boolean | undefined;
     }
@@ -173,7 +176,7 @@ export type OperationWork =
 /** Callbacks that run in the turn that settles an operation. */
 export interface OperationHooks {
   /** Maps the committed value to the caller's result. @defaultValue the value itself */
-  readonly map?: (value: unknown, payload: Uint8Array) => unknown;
+  readonly map?: (value: unknown, outcome: ValueOutcome) => unknown;
   /** Returns the caller's result when the timer fires. @defaultValue undefined */
   readonly fired?: () => unknown;
   /** Maps the answer to a call, or the end of a child, to the caller's result. Throws the caller's error. */
@@ -371,9 +374,8 @@ export class Operation {
       this.reject(cancelledBy ?? cameFrom(errorOf(outcome.failure), this.key));
       return;
     }
-    const { payload } = outcome;
-    const value = this.#decode(payload);
-    this.resolve(this.#hooks?.map === undefined ? value : this.#hooks.map(value, payload));
+    const value = this.#decode(outcome.payload);
+    this.resolve(this.#hooks?.map === undefined ? value : this.#hooks.map(value, outcome));
   }
 
   /** Its timer has fired. */

@@ -59,7 +59,10 @@ export class RunInspector {
   /** Compares the value that an assignment has here with the committed one. */
   verifyAssignment(operation: Operation, committed: Outcome): void {
     const { work, key } = operation;
-    if (this.#verifies && work.type === "assign") this.#compare(key, work.outcome, committed);
+    if (!this.#verifies || work.type !== "assign") return;
+    // Other code, or an upgrade, has recorded a whole list where this code appends, or the reverse.
+    if (committed.type === "value" && !!committed.isAppend !== (work.whole !== undefined)) return;
+    this.#compare(key, work.outcome, committed);
   }
 
   /** Compares how the function ended here with the run's last event. */

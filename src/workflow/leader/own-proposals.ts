@@ -3,14 +3,17 @@ import { HistoryLimitError } from "../../errors/index.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/base/limits.ts";
 import { type Command, encodeCommand } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
+import type { RowSource } from "../../model/state/state-rows.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Dispatcher } from "./dispatcher.ts";
+import { largestPart } from "./history-parts.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
 interface OwnProposalsOptions {
   readonly proposals: Proposals;
+  readonly state: RowSource;
   readonly historyLimits: HistoryLimits;
   readonly logger: Logger;
 }
@@ -22,6 +25,7 @@ interface OwnProposalsOptions {
  */
 export class OwnProposals {
   readonly #proposals: Proposals;
+  readonly #state: RowSource;
   readonly #historyCapacity: HistoryCapacity;
   /** Called when a run is about to fail. */
   readonly #failing: (slot: RunSlot) => void;
@@ -34,6 +38,7 @@ export class OwnProposals {
   ) {
     this.#leader = leader;
     this.#proposals = options.proposals;
+    this.#state = options.state;
     this.#historyCapacity = new HistoryCapacity(options);
     this.#failing = failing;
   }
@@ -68,7 +73,9 @@ export class OwnProposals {
     if (slot.fullIn === term) return;
     slot.fullIn = term;
     this.#failing(slot);
-    const failure = failureOf(new HistoryLimitError(full));
+    const failure = failureOf(
+      new HistoryLimitError({ ...full, filledBy: largestPart(slot.run, full, this.#state) }),
+    );
     const consumedThrough = slot.run.lastSeq;
     this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
   }

@@ -100,7 +100,8 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
     if (work.type === "timer") {
       this.owner.propose({ type: "TimerSet", ...ref, key, due: work.due }, this, this);
     } else if (work.type === "assign") {
-      const outcome = checkedOutcome(this.operation, work.outcome);
+      const whole = this.owner.knownLevel < LEVELS.appends ? work.whole?.() : undefined;
+      const outcome = checkedOutcome(this.operation, whole ?? work.outcome);
       const { requestId } = work;
       const command =
         requestId === undefined

@@ -283,6 +283,12 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     },
     { requiredKeys: ["type", "workflowId", "runId", "key", "outcome"] },
   ),
+  fc.record<Checkpoint>({
+    type: fc.constant("Checkpoint" as const),
+    ...ref,
+    key,
+    outcome: outcome.map((one) => (one.type === "value" ? { ...one, isAppend: true } : one)),
+  }),
   fc.record<StepAttemptStarted>(
     {
       type: fc.constant("StepAttemptStarted" as const),

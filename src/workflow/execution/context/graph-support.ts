@@ -89,6 +89,11 @@ export class GraphSupport {
     return Math.max(events, historyBytes / (historyBytesMax || Infinity));
   }
 
+  /** Limit of the history in bytes; 0 for none. */
+  get historyBytesMax(): number {
+    return this.#executor.call.historyLimits.historyBytesMax;
+  }
+
   /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;

@@ -1,25 +1,35 @@
 /**
  * VariableCell is a replicated variable inside a run's function.
  *
- * Its value is the newest assignment that the function has made, until the committed outcome replaces it. That is safe before the commit:
- * an assignment follows from the committed history, so any later leader makes it again. Values are stored encoded, so that changing a
- * returned copy cannot change them.
+ * Its value includes every assignment that the function has made, until the committed outcome replaces that. This is safe before the
+ * commit: an assignment follows from the committed history, so any later leader makes it again. Values are stored encoded, so that changing
+ * a returned copy cannot change them.
+ *
+ * The committed outcome says whether it is an append. So code may change between `update` and `append` under an open run.
  */
+import { Buffer } from "node:buffer";
+import { types } from "node:util";
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError, VariableExistsError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
-import type { Outcome } from "../../../model/commands/command.ts";
+import type { Outcome, ValueOutcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
-import { decodePayload, encodePayload } from "../../../model/values/payload-codec.ts";
+import { decodePayload, encodePayload, withoutTypes } from "../../../model/values/payload-codec.ts";
 import { findType } from "../../../model/values/value-types.ts";
+import type { VariablePart } from "../../../model/variable-value.ts";
+import { addAssignment, itemsOf } from "../../../util/assignments.ts";
 import { ownCopy } from "../../../util/slab.ts";
+import { GrowthWatch } from "../growth-watch.ts";
 import type { OperationHooks, OperationWork } from "../operation.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 
 export interface VariableOptions {
   readonly limitBytes: number;
+  /** `grew` is called once, when a growing value has taken this many bytes of the history. */
+  readonly rewrittenBytesMax: number;
+  readonly grew: (valueBytes: number) => void;
   /** Without `readsOwnAssignments`, `value` shows the newest consumed assignment, and a cancellation discards the pending ones. */
   readonly rules: ReplayRules;
   /**
@@ -33,21 +43,35 @@ export interface VariableOptions {
 
 /** First byte of a plain JSON payload, whose decoded value can be frozen completely. */
 const PLAIN_JSON = 0;
-const NOTHING = new Uint8Array(0);
+
+const GROWS =
+  "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
+
+/** An assignment, with what reads have decoded of it. */
+interface Part extends VariablePart {
+  decoded?: Decoded | undefined;
+}
+
+/** A frozen copy of a payload. Dates cannot be frozen, so their times show whether a reader has changed one. */
+interface Decoded {
+  readonly value: unknown;
+  readonly dates: readonly { readonly date: Date; readonly time: number }[];
+}
 
 /** One variable of one run. */
 export class VariableCell<T> implements ReplicatedVar<T> {
   readonly #name: string;
   readonly #options: VariableOptions;
-  #consumed: Uint8Array = NOTHING;
-  #assigned: Uint8Array = NOTHING;
-  /** The values of the pending assignments, by number. */
-  readonly #pending = new Map<number, Uint8Array>();
-  /** Number of assignments made, and the newest consumed one. A leader under load may commit two out of order. */
+  /** The parts of the value according to the consumed events. A leader under load may commit two assignments out of order. */
+  readonly #consumed: Part[] = [];
+  readonly #pending = new Set<Part>();
+  /** The consumed parts with the pending ones; null until they are needed again. */
+  #assigned: Part[] | null = null;
+  /** Number of assignments made. */
   #assignments = 0;
-  #consumedAssignment = 0;
-  /** Frozen copy of a payload, made on the first read. */
-  #frozen: { readonly payload: Uint8Array; readonly value: T } | null = null;
+  /** The newest list that was read, if it is frozen completely and nothing has changed since. */
+  #list: unknown[] | null = null;
+  #growth: GrowthWatch | null = null;
 
   constructor(name: string, options: VariableOptions) {
     this.#name = name;
@@ -55,17 +79,17 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   get value(): T {
-    const payload = this.#options.rules.readsOwnAssignments ? this.#assigned : this.#consumed;
-    if (this.#frozen?.payload === payload) return this.#frozen.value;
-    const value = deepFreeze(decodePayload(payload, this.#name)) as T;
+    const parts = this.#options.rules.readsOwnAssignments ? this.#parts() : this.#consumed;
+    const [first] = parts;
+    if (first === undefined || parts.length > 1) return (this.#list ?? this.#readList(parts)) as T;
     // Dates, maps and typed arrays cannot be frozen, so each read returns a new copy.
-    this.#frozen = payload[0] === PLAIN_JSON ? { payload, value } : null;
-    return value;
+    if (first.payload[0] === PLAIN_JSON) return this.#read(first) as T;
+    return deepFreeze(decodePayload(first.payload, this.#name), []) as T;
   }
 
   set(value: T): Promise<void> {
     this.#options.enter("set of a replicated variable");
-    return this.#assign(value, () => undefined) as Promise<void>;
+    return this.#assign(value, "set") as Promise<void>;
   }
 
   update(next: (current: T) => T): Promise<T> {
@@ -77,14 +101,26 @@ export class VariableCell<T> implements ReplicatedVar<T> {
         found: describeValue(next),
       });
     }
-    const value = next(decodePayload(this.#assigned, this.#name) as T);
-    return this.#assign(value, (committed) => committed) as Promise<T>;
+    return this.#assign(next(this.#copyOf(this.#parts()) as T), "update") as Promise<T>;
+  }
+
+  append(...items: unknown[]): Promise<void> {
+    this.#options.enter("append to a replicated variable");
+    const last = this.#parts().at(-1);
+    const current = last?.isAppend === false ? this.#read(last) : [];
+    if (!Array.isArray(current)) {
+      throw new InvalidArgumentError({
+        field: `the value of variable ${JSON.stringify(this.#name)}`,
+        expected: "an array to append to",
+        found: describeValue(current),
+      });
+    }
+    return this.#assign(items, "append") as Promise<void>;
   }
 
   /** Called when the initial value is committed. */
   opened(payload: Uint8Array): void {
-    this.#consumed = ownCopy(payload);
-    this.#assigned = this.#consumed;
+    this.#consumed.push({ number: 0, isAppend: false, payload: ownCopy(payload) });
   }
 
   /** Encodes the outcome of an assignment. A value that cannot be stored becomes a failure, the same on every node. */
@@ -98,47 +134,100 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     }
   }
 
-  #assign(value: T, result: (committed: unknown) => unknown): Promise<unknown> {
+  #assign(value: unknown, call: "set" | "update" | "append"): Promise<unknown> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
+    const isAppend = call === "append";
     const outcome = this.encode(value);
     // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
     const own =
       outcome.type === "failure" && outlivesCancel ? this.encode(value, Infinity) : outcome;
     this.#assignments += 1;
-    const assignment = this.#assignments;
-    // Set before the operation is created, because a cancelled scope reverts it at once.
-    if (own.type === "value") {
-      this.#assigned = ownCopy(own.payload);
-      this.#pending.set(assignment, this.#assigned);
+    const number = this.#assignments;
+    const made = own.type === "value" ? { number, isAppend, payload: ownCopy(own.payload) } : null;
+    // Added before the operation is created, because a cancelled scope reverts it at once.
+    if (made !== null) {
+      addAssignment(this.#parts(), made);
+      this.#pending.add(made);
+      this.#list = null;
     }
     const revert = (): void => {
-      const made = this.#pending.get(assignment);
-      this.#pending.delete(assignment);
-      if (made === this.#assigned) this.#assigned = this.#newest();
+      if (made !== null && this.#pending.delete(made)) this.#changed();
     };
-    const map = (committed: unknown, payload: Uint8Array): unknown => {
-      const isOverwritten =
-        this.#pending.get(assignment) !== this.#assigned && this.#pending.has(assignment);
-      this.#pending.delete(assignment);
-      if (assignment > this.#consumedAssignment) {
-        this.#consumedAssignment = assignment;
-        this.#consumed = ownCopy(payload);
-        // The committed value wins, even if this node computed another one because of different limits or non-deterministic code.
-        if (!isOverwritten) this.#assigned = this.#newest();
-      }
-      return result(committed);
+    const map = (decoded: unknown, committed: ValueOutcome): unknown => {
+      this.#consume(number, made, committed);
+      if (call !== "update") return undefined;
+      return committed.isAppend ? this.#copyOf(this.#through(number)) : decoded;
     };
-    const work: OperationWork = { type: "assign", outcome, outlivesCancel };
-    return this.#options.assign(work, { map, failed: revert, cancelled: revert });
+    const hooks = { map, failed: revert, cancelled: revert };
+    if (!isAppend || outcome.type === "failure")
+      return this.#options.assign({ type: "assign", outcome, outlivesCancel }, hooks);
+    // If a later assignment has replaced the list, no reader looks at this one.
+    const whole = (): Outcome =>
+      this.encode(withoutTypes(() => this.#copyOf(this.#through(number))));
+    const work = { outcome: { ...outcome, isAppend }, whole, outlivesCancel };
+    return this.#options.assign({ type: "assign", ...work }, hooks);
   }
 
-  /** Returns the value of the newest assignment that is pending or consumed. */
-  #newest(): Uint8Array {
-    let newest = this.#consumed;
-    for (const [assignment, payload] of this.#pending) {
-      if (assignment > this.#consumedAssignment) newest = payload;
+  /** The committed outcome wins, even if this node made another one because of different limits or non-deterministic code. */
+  #consume(number: number, made: Part | null, { payload, isAppend }: ValueOutcome): void {
+    if (made !== null) this.#pending.delete(made);
+    if (isAppend && made?.isAppend && Buffer.compare(made.payload, payload) === 0) {
+      addAssignment(this.#consumed, made);
+      if (!this.#options.rules.readsOwnAssignments) this.#list = null;
+      return;
     }
-    return newest;
+    addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
+    this.#changed();
+    // A variable that is appended to is stored whole only during an upgrade, and by earlier code.
+    if (isAppend || made?.isAppend) return;
+    this.#growth ??= new GrowthWatch(this.#options.rewrittenBytesMax);
+    if (this.#growth.isTooCostly(payload.length)) this.#options.grew(payload.length);
+  }
+
+  #changed(): void {
+    this.#assigned = null;
+    this.#list = null;
+  }
+
+  /** Returns the parts of the value, with the pending assignments. */
+  #parts(): Part[] {
+    return (this.#assigned ??= this.#through(Infinity));
+  }
+
+  /** Returns the parts of the value without the assignments after this one. */
+  #through(last: number): Part[] {
+    const parts = this.#consumed.filter(({ number }) => number <= last);
+    for (const part of this.#pending) if (part.number <= last) addAssignment(parts, part);
+    return parts;
+  }
+
+  /** Returns a copy of the whole value that the caller may change. */
+  #copyOf(parts: readonly Part[]): unknown {
+    const values = parts.map(({ payload }) => decodePayload(payload, this.#name));
+    return values.length === 1 ? values[0] : values.flatMap(itemsOf);
+  }
+
+  #readList(parts: readonly Part[]): unknown[] {
+    const list: unknown[] = [];
+    let isFrozen = true;
+    for (const part of parts) {
+      for (const item of itemsOf(this.#read(part))) list.push(item);
+      isFrozen &&= part.decoded?.dates.length === 0;
+    }
+    Object.freeze(list);
+    if (isFrozen) this.#list = list;
+    return list;
+  }
+
+  /** Returns a frozen copy of a part. It is decoded again only if a reader may have changed the last one. */
+  #read(part: Part): unknown {
+    const { decoded } = part;
+    if (decoded?.dates.every(({ date, time }) => date.getTime() === time)) return decoded.value;
+    const mutable: object[] = [];
+    const value = deepFreeze(decodePayload(part.payload, this.#name), mutable);
+    const dates = mutable.filter(types.isDate).map((date) => ({ date, time: date.getTime() }));
+    part.decoded = dates.length === mutable.length ? { value, dates } : undefined;
+    return value;
   }
 }
 
@@ -154,6 +243,10 @@ export function openVariable<T>(
   const cell = new VariableCell<T>(name, {
     rules,
     limitBytes: executor.settings.payloadBytesMax,
+    rewrittenBytesMax: executor.call.historyLimits.historyBytesMax / 10,
+    grew: (valueBytes) => {
+      executor.logger.warn({ variable: name, valueBytes }, GROWS);
+    },
     enter: (call) => {
       executor.enter(call);
     },
@@ -173,7 +266,7 @@ export function openVariable<T>(
       : { type: "assign", outcome: cell.encode(initial) };
   if (typeof initial !== "function") optionsObject("ctx.replicatedVar", options, { known: [] });
   if (!scope.addVariable(name)) throw new VariableExistsError({ name });
-  const map = (_value: unknown, payload: Uint8Array): VariableCell<T> => {
+  const map = (_value: unknown, { payload }: ValueOutcome): VariableCell<T> => {
     cell.opened(payload);
     return cell;
   };
@@ -184,12 +277,18 @@ export function openVariable<T>(
   return promise as Promise<ReplicatedVar<T>>;
 }
 
-function deepFreeze(value: unknown): unknown {
+/** Freezes a decoded value, and adds the objects that can still be changed to `mutable`. */
+function deepFreeze(value: unknown, mutable: object[]): unknown {
   if (typeof value !== "object" || value === null) return value;
+  // Not a comparison with Object.prototype, which is another one in the sandbox of a test runner.
+  const isPlain =
+    Array.isArray(value) ||
+    Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
+  if (!isPlain) mutable.push(value);
   // Object.freeze refuses views that have elements.
   if (ArrayBuffer.isView(value)) return value;
   // The methods of a registered class may write to its fields.
   if (findType(value) !== undefined) return value;
-  for (const part of Object.values(value)) deepFreeze(part);
+  for (const part of Object.values(value)) deepFreeze(part, mutable);
   return Object.freeze(value);
 }

@@ -1,0 +1,144 @@
+/**
+ * Goal: the function, `describe()` and the dashboard read the same value, in whatever order assignments are committed, refused or
+ * cancelled. Method: one variable whose outcomes the test decides, against a model that applies the calls in their order.
+ */
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { REPLAY_RULES, rulesOf } from "../../src/model/base/replay-rules.ts";
+import type { ValueOutcome } from "../../src/model/commands/command.ts";
+import { decodePayload, encodePayload } from "../../src/model/values/payload-codec.ts";
+import { joinedPayload, type VariablePart } from "../../src/model/variable-value.ts";
+import { addAssignment } from "../../src/util/assignments.ts";
+import type { ShownEvent } from "../../src/view/events.ts";
+import { variableRows } from "../../src/view/variables.ts";
+import { VariableCell } from "../../src/workflow/execution/context/replicated-var.ts";
+import type { OperationHooks, OperationWork } from "../../src/workflow/execution/operation.ts";
+import { cases, testSeed } from "../support/suite.ts";
+
+const SEED = testSeed();
+
+interface Call {
+  readonly number: number;
+  readonly isAppend: boolean;
+  readonly items: readonly unknown[];
+  state: "pending" | "committed" | "dropped";
+}
+
+function modelOf(calls: readonly Call[]): unknown[] {
+  return calls.reduce<unknown[]>((list, one) => [...(one.isAppend ? list : []), ...one.items], []);
+}
+
+function openCell(rules = REPLAY_RULES) {
+  const made: { work: OperationWork; hooks: OperationHooks }[] = [];
+  const cell = new VariableCell<unknown[]>("list", {
+    limitBytes: 1_000_000,
+    rules: rulesOf(rules),
+    rewrittenBytesMax: 0,
+    grew: () => {},
+    enter: () => {},
+    assign: (work, hooks) => Promise.resolve(made.push({ work, hooks })),
+  });
+  const payload = encodePayload([], { field: "list", limitBytes: 10 });
+  cell.opened(payload);
+  return { cell, made, payload };
+}
+
+const item = fc.oneof(
+  fc.nat(),
+  fc.array(fc.nat(), { maxLength: 2 }),
+  fc.nat().map((time) => ({ at: new Date(time), note: undefined })),
+  fc.nat().map((key) => new Map([[key, 1]])),
+);
+const action = fc.oneof(
+  fc.record({
+    call: fc.constantFrom("append", "append", "set", "update"),
+    items: fc.array(item, { maxLength: 3 }),
+  }),
+  fc.record({ end: fc.constantFrom("commit", "commit", "refuse", "cancel"), pick: fc.nat() }),
+);
+
+test.each([0, REPLAY_RULES])(
+  `every reader agrees with the model (rules %d, SEED=${SEED})`,
+  (rules) => {
+    const property = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
+      const { cell, made, payload: first } = openCell(rules);
+      const calls: Call[] = [];
+      const parts: VariablePart[] = [{ number: 0, isAppend: false, payload: first }];
+      const events: ShownEvent[] = [
+        { index: 0, time: 0, type: "Checkpoint", key: "var:list#0", value: [] },
+      ];
+      const moments: unknown[][] = [[]];
+      const assigned = () => modelOf(calls.filter(({ state }) => state !== "dropped"));
+      const committed = () => modelOf(calls.filter(({ state }) => state === "committed"));
+      const end = (call: Call, how: string): void => {
+        const { work, hooks } = made[call.number - 1] ?? expect.unreachable();
+        const outcome = (work as { outcome: ValueOutcome }).outcome;
+        const { number, isAppend } = call;
+        const event = {
+          index: events.length,
+          time: 0,
+          type: "Checkpoint",
+          key: `var:list#${number}`,
+        };
+        call.state = how === "commit" ? "committed" : "dropped";
+        if (how === "cancel") return hooks.cancelled?.();
+        if (how === "refuse") {
+          events.push({ ...event, hasFailed: true, value: { error: "too large" } });
+          return hooks.failed?.({} as never, {} as never);
+        }
+        const value = decodePayload(outcome.payload, "list");
+        hooks.map?.(value, outcome);
+        addAssignment(parts, { number, isAppend, payload: outcome.payload });
+        events.push({ ...event, value, isAppend: outcome.isAppend });
+        moments.push(committed());
+      };
+      for (const next of actions) {
+        if ("call" in next) {
+          const { call, items } = next;
+          const all = call === "update" ? [...assigned(), ...items] : items;
+          const isAppend = call === "append";
+          calls.push({ number: calls.length + 1, isAppend, items: all, state: "pending" });
+          if (call === "update") void cell.update((list) => [...list, ...items]);
+          else void (isAppend ? cell.append(...items) : cell.set(items));
+        } else {
+          const pending = calls.filter(({ state }) => state === "pending");
+          const call = pending[next.pick % pending.length];
+          if (call !== undefined) end(call, next.end);
+        }
+        expect(cell.value).toEqual(rulesOf(rules).readsOwnAssignments ? assigned() : committed());
+        expect(decodePayload(joinedPayload(parts, "list"), "list")).toEqual(committed());
+      }
+      expect(variableRows(events)[0]?.bands.map(({ value }) => value)).toEqual(moments);
+    });
+    fc.assert(property, { seed: SEED, numRuns: cases(1000) });
+  },
+);
+
+test("a read after an append shares the earlier items, and changing one changes no later read", () => {
+  const { cell } = openCell();
+  void cell.append({ text: "a", tool: undefined }, { at: new Date(1) });
+  void cell.append(new Set([1]));
+  const [text, dated, set] = cell.value as [object, { at: Date }, Set<number>];
+  void cell.append("b");
+  expect(cell.value[0]).toBe(text);
+  expect(cell.value[1]).toBe(dated);
+  expect([cell.value, text].map(Object.isFrozen)).toEqual([true, true]);
+  dated.at.setTime(2);
+  set.add(2);
+  expect(cell.value.slice(1)).toEqual([{ at: new Date(1) }, new Set([1]), "b"]);
+});
+
+test("the dashboard shows the start and the size of a list whose appends are long", () => {
+  const event = (index: number) => ({ index, time: 0, type: "Checkpoint", key: `var:a#${index}` });
+  const preview = { text: '["long', bytes: 2000 };
+  const [row] = variableRows([
+    { ...event(0), value: [1] },
+    { ...event(1), preview, isAppend: true },
+    { ...event(2), preview, isAppend: true },
+  ]);
+  expect(row?.bands.map((band) => [band.value, band.preview])).toEqual([
+    [[1], undefined],
+    [undefined, { text: '[1,"long', bytes: 2003 }],
+    [undefined, { text: '[1,"long', bytes: 4003 }],
+  ]);
+});
