@@ -1,6 +1,7 @@
 /**
  * A loop whose state is a replicated variable: base 2, multiplied by 3 four times, is 162. Every assignment is a
- * checkpoint; a process that dies in between goes on at the iteration where it was.
+ * checkpoint; a process that dies in between goes on at the iteration where it was. A second variable lists the results,
+ * and `append` stores only the newest one.
  *
  *   npx tsx examples/02-computation.ts
  */
@@ -23,8 +24,10 @@ const compute = runtime.registerWorkflow(
   1,
   async (ctx, { base, multiplier, iterations }: Computation): Promise<number> => {
     const current = await ctx.replicatedVar("current", base);
+    const results = await ctx.replicatedVar<number[]>("results", []);
     for (let iteration = 1; iteration <= iterations; iteration += 1) {
       await current.update((value) => value * multiplier);
+      await results.append(current.value);
       ctx.logger.info({ iteration, value: current.value }, "multiplied");
     }
     return current.value;
@@ -34,7 +37,8 @@ const compute = runtime.registerWorkflow(
 runtime.events.on("checkpointSet", ({ key }) => {
   console.log(`checkpoint ${key}`);
 });
-const result = await runtime.runWorkflow(compute, { base: 2, multiplier: 3, iterations: 4 });
-console.log(`2 x 3^4 = ${result}`);
+const run = await runtime.startWorkflow(compute, { base: 2, multiplier: 3, iterations: 4 });
+console.log(`2 x 3^4 = ${await run.waitForCompletion()}`);
+console.log((await run.describe()).variables);
 await runtime.close();
 await rm(dataDir, { recursive: true, force: true });

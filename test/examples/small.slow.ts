@@ -23,6 +23,7 @@ test("02: the computation ends with 162, one checkpoint for each assignment", as
   const output = await example("02-computation.ts");
   expect(output.match(/^checkpoint var:current#\d$/gm)).toHaveLength(5);
   expect(output).toContain("2 x 3^4 = 162");
+  expect(output).toContain("results: [ 6, 18, 54, 162 ]");
 });
 
 test("03: the fan-out counts every document and keeps their order", async () => {
