@@ -38,6 +38,9 @@ interface Known {
   readonly isStuck: boolean;
 }
 
+/** Number of runs that are replayed at a time, so that their verdicts share a flush. */
+const LANES = 8;
+
 const NOTHING_KNOWN: Known = { dispatchedThrough: Infinity, verdict: null, isStuck: false };
 
 /** The verdicts of one group. */
@@ -47,8 +50,8 @@ export class MessageVerdicts {
   /** By run id: the facts of the runs that wait for their turn, and the verdicts in progress. */
   readonly #known = new Map<string, Known>();
   readonly #deciding = new Map<string, Promise<void>>();
-  /** Runs are replayed one at a time, unless a caller waits. */
-  #queue: Promise<unknown> = Promise.resolve();
+  /** The last task of each lane. A caller that waits for a verdict needs no lane. */
+  readonly #lanes: Promise<unknown>[] = Array.from({ length: LANES }, () => Promise.resolve());
 
   constructor(options: Options, queries: QueryCalls) {
     this.#options = options;
@@ -85,22 +88,27 @@ export class MessageVerdicts {
     const decide = (): Promise<unknown> =>
       this.#decideIfDue({ workflowId, runNumber }).finally(() => this.#known.delete(runId.join()));
     if (isLive) void decide();
-    else this.#queue = this.#queue.then(decide);
+    else this.#enqueue(decide);
   }
 
   /** Called when this node has become the leader: decides what earlier leaders have left. */
   leads(): void {
     const { overlay } = this.#options.applyLoop;
     const decideAll = async (): Promise<void> => {
-      const keys: string[] = [];
-      for await (const page of overlay.scan(allDueVerdicts()))
-        keys.push(...page.map(({ key }) => key));
-      for (const key of keys)
-        await this.#decideIfDue(parseStatusKey(key.slice(verdictKey("").length)));
+      for await (const page of overlay.scan(allDueVerdicts())) {
+        const runs = page.map(({ key }) => parseStatusKey(key.slice(verdictKey("").length)));
+        for (const run of runs) this.#enqueue(() => this.#decideIfDue(run));
+      }
     };
-    this.#queue = this.#queue.then(decideAll).catch(() => {
-      // This node is closing.
-    });
+    this.#enqueue(() =>
+      decideAll().catch(() => {
+        // This node is closing.
+      }),
+    );
+  }
+
+  #enqueue(task: () => Promise<unknown>): void {
+    this.#lanes.push((this.#lanes.shift() ?? Promise.resolve()).then(task));
   }
 
   /** Resolves when the verdict is stored, or cannot be. Never rejects. */
