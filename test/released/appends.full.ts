@@ -41,6 +41,34 @@ test("a list is stored whole until all nodes are upgraded, and is then appended 
   expect(await note()).toBe(3);
 }, 600_000);
 
+test("the last release blocks a single node's run with appends, and nothing is lost", async () => {
+  const entry = pathToFileURL(join(await buildRelease("89263839"), "lib/index.js"));
+  const released = (await import(entry.href)) as typeof import("raftwork");
+  const options = { dataDir: temporaryDirectory(), logLevel: "silent" } as const;
+  const noting = async (build: typeof released, note: string) => {
+    const diary = build.defineWorkflow({ name: "diary", version: 1 }, async (ctx) => {
+      const notes = await ctx.replicatedVar<unknown[]>("notes", []);
+      for (;;) {
+        const next = await ctx.waitForSignal("note");
+        await (build === released ? notes.update((all) => [...all, next]) : notes.append(next));
+      }
+    });
+    await using runtime = await build.WorkflowRuntime.open({ ...options, workflows: [diary] });
+    const signal = { name: "note", payload: note };
+    const run = await runtime.startWorkflow(diary, undefined, { workflowId: "diary", signal });
+    const isOver = ({ blockedBy, variables }: RunDescription) =>
+      blockedBy !== null || JSON.stringify(variables).includes(note);
+    await expect.poll(async () => isOver(await run.describe()), EVENTUALLY).toBe(true);
+    return await run.describe();
+  };
+  const current = await import("raftwork");
+  await noting(current, "first");
+  await noting(current, "second");
+  expect((await noting(released, "third")).blockedBy).toContain("NonDeterminismError");
+  const { variables } = await noting(current, "fourth");
+  expect(variables).toEqual({ notes: ["first", "second", "third", "fourth"] });
+}, 600_000);
+
 test("the client of the last release reads a history with appends, and the whole list", async () => {
   const entry = pathToFileURL(join(await buildRelease("89263839"), "lib/client.js"));
   const released = (await import(entry.href)) as { connect: typeof connect };

@@ -49,6 +49,11 @@ export interface Parking {
 }
 
 const CALL_FACTS = optional({ fromWire: callFactsFromWire, toWire: callFactsToWire });
+/**
+ * Follows the key of an append on the wire. A single node can be started with an earlier release, which would take the items for the whole
+ * list and lose the rest. It never creates this key, so it blocks the run instead.
+ */
+const APPEND_MARK = "/append#0";
 const UNPARKED_BY = [undefined, "operator", "stop"] as const;
 
 /** The encoding of {@link Parking}. */
@@ -260,7 +265,13 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
         };
       }
       if (outcome.type === "value" && outcome.isAppend)
-        return { workflowId, runId, key, value: outcome.payload, isAppend: true };
+        return {
+          workflowId,
+          runId,
+          key: key + APPEND_MARK,
+          value: outcome.payload,
+          isAppend: true,
+        };
       return outcome.type === "value"
         ? { workflowId, runId, key, value: outcome.payload, tookMs, calledAtMs, call }
         : { workflowId, runId, key, ...outcomeToWire(outcome), tookMs, calledAtMs, call };
@@ -383,8 +394,16 @@ function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   // No spread in the most frequent commands: after one, each property is added on the slow path.
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
-  if (wire.isAppend && outcome.type === "value")
-    return { type: "Checkpoint", workflowId, runId, key, outcome: { ...outcome, isAppend: true } };
+  if (wire.isAppend && outcome.type === "value") {
+    const own = keyFromWire(key.slice(0, -APPEND_MARK.length), "Checkpoint.key");
+    return {
+      type: "Checkpoint",
+      workflowId,
+      runId,
+      key: own,
+      outcome: { ...outcome, isAppend: true },
+    };
+  }
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
   if (wire.call) {
     const call = callFactsFromWire(wire.call);

@@ -12,18 +12,13 @@ import { attemptsIn, isUnanswered } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation, OperationOptions, StepWork } from "./operation.ts";
 
-/**
- * The sources of a node's idempotency keys and its children, by the part of an operation key that follows the node's own step or scope.
- * Between two executions, the children that were given a workflow id are listed under their workflow and that id instead.
- */
-export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | NodeChild | NodeChild[]>;
+/** The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. */
+export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | NodeChild>;
 
 /** A child that an execution of a node has started. It may end after that execution. */
 export interface NodeChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Hash of its input, which identifies it if it was not given a workflow id. */
-  readonly inputHash?: string;
   /** Its encoded last command, once it has completed. */
   end?: Uint8Array;
 }
@@ -35,56 +30,30 @@ const MAY_STAND =
 /** The keys of the running nodes of one graph. */
 export class RetriedKeys {
   /** By the first segment of the keys of a node's operations. */
-  readonly #running = new Map<string, NodeKeys>();
+  readonly running: Map<string, NodeKeys> = new Map();
 
-  /** The operations that wait for the running children. A continuation does not carry them over. */
-  readonly waits: WeakMap<NodeChild, Operation> = new WeakMap();
-
-  /** Has the operations under `head` use and update `keys`, until the returned function is called. */
-  use(head: string, keys: NodeKeys): () => void {
-    for (const [at, child] of keys) {
-      if (!("workflowId" in child) || child.inputHash !== undefined) continue;
-      const name = listName(at, child.workflowId);
-      const listed = keys.get(name);
-      keys.delete(at);
-      if (this.#stands(child)) keys.set(name, [...(Array.isArray(listed) ? listed : []), child]);
-    }
-    this.#running.set(head, keys);
-    return () => this.#running.delete(head);
-  }
+  /** The results of the children that are running. A continuation does not carry them over. */
+  readonly results: WeakMap<NodeChild, Promise<unknown>> = new WeakMap();
 
   /** Returns the function that records the child of an operation, also after its node has failed; undefined outside of a node. */
   childRecorder(key: string): ((child: NodeChild) => void) | undefined {
     const [head = ""] = key.split("/", 1);
-    const keys = this.#running.get(head);
+    const keys = this.running.get(head);
     return keys && ((child) => void keys.set(key.slice(head.length), child));
   }
 
-  /** Returns the running or completed child of an earlier execution that had no workflow id and this key, or else this workflow id. */
-  takeChild(key: string, workflowId: string | undefined): NodeChild | undefined {
+  /** Returns the child that an earlier execution has started in the place of this key. */
+  childOf(key: string): NodeChild | undefined {
     const [head = ""] = key.split("/", 1);
-    const keys = this.#running.get(head);
-    const inPlace = keys?.get(key.slice(head.length));
-    if (inPlace && "workflowId" in inPlace && this.#stands(inPlace)) return inPlace;
-    if (workflowId === undefined) return undefined;
-    const name = listName(key, workflowId);
-    const listed = keys?.get(name);
-    if (!Array.isArray(listed)) return undefined;
-    const [first, ...others] = listed.filter((child) => this.#stands(child));
-    keys?.set(name, others);
-    return first;
-  }
-
-  #stands(child: NodeChild): boolean {
-    const wait = this.waits.get(child);
-    return child.end !== undefined || (wait?.isSettled === false && !wait.scope.cancelledBy);
+    const known = this.running.get(head)?.get(key.slice(head.length));
+    return known && "workflowId" in known ? known : undefined;
   }
 
   /** Called before an operation is created. */
   creating(options: OperationOptions, { runId, fork, call }: RunExecutor): OperationOptions {
     const { key, work } = options;
     const [head = ""] = key.split("/", 1);
-    const keys = this.#running.get(head);
+    const keys = this.running.get(head);
     if (keys === undefined || work.type !== "step") return options;
     const { undoes, keyRunId = runId } = work;
     if (undoes !== undefined) {
@@ -108,9 +77,4 @@ export class RetriedKeys {
     };
     return { ...options, work: { ...work, keyOf }, hooks: { failed } };
   }
-}
-
-/** Returns `child:NAME=ID` for the key of a child. */
-function listName(key: string, workflowId: string): string {
-  return `${key.slice(key.lastIndexOf("/") + 1, key.lastIndexOf("#"))}=${workflowId}`;
 }

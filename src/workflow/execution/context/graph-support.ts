@@ -12,12 +12,13 @@ import type { GraphNodeEvents } from "../../../api/events.ts";
 import { CancelledError, SagaFailedError } from "../../../errors/index.ts";
 import { escapeName } from "../../../model/base/operation-key.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
-import { INHERITED_CHILD_PREFIX } from "../../../model/commands/command.ts";
-import { isInstance } from "../../../model/failure.ts";
+import { INHERITED_CHILD_PREFIX, type Outcome } from "../../../model/commands/command.ts";
+import { failureOf, isInstance } from "../../../model/failure.ts";
+import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { DeadLettersNote, RunExecutor } from "../executor.ts";
 import { OpenThrows } from "../open-throws.ts";
-import { checkVerdict, type Operation } from "../operation.ts";
+import type { Operation } from "../operation.ts";
 import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
@@ -89,11 +90,6 @@ export class GraphSupport {
     return Math.max(events, historyBytes / (historyBytesMax || Infinity));
   }
 
-  /** Limit of the history in bytes; 0 for none. */
-  get historyBytesMax(): number {
-    return this.#executor.call.historyLimits.historyBytesMax;
-  }
-
   /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;
@@ -130,9 +126,11 @@ export class GraphSupport {
 
   /** Has the next step or scope of a node use and update `keys`, until the returned function is called. */
   useKeys(kind: "step" | "scope", name: string, keys: NodeKeys): () => void {
+    const { running } = (this.#executor.retriedKeys ??= new RetriedKeys());
     const segment = scopeSegment(name, this.#calls.scope.count(countedAs(kind, name), 0));
     const head = kind === "step" ? `step:${segment}` : segment;
-    return (this.#executor.retriedKeys ??= new RetriedKeys()).use(head, keys);
+    running.set(head, keys);
+    return () => running.delete(head);
   }
 
   /** True while the function consumes the events that a pause has held. */
@@ -142,7 +140,14 @@ export class GraphSupport {
 
   /** Has the leader call `check` and record its verdict, once in a run. Rejects with what it throws. Is not cancelled with the run. */
   check(check: () => void): Promise<unknown> {
-    const decide = checkVerdict(check);
+    const decide = (): Outcome => {
+      try {
+        check();
+        return { type: "value", payload: encodePayload(undefined, { field: "", limitBytes: 100 }) };
+      } catch (error) {
+        return { type: "failure", failure: failureOf(error) };
+      }
+    };
     const { operations, now: calledAt } = this.#executor;
     const [name, scope] = ["raftwork:result", operations.root.unbound()];
     const key = `${countedAs("condition", name)}#0`;
