@@ -10,11 +10,14 @@ import { type RowSource, readValue } from "../../model/state/state-rows.ts";
 /** Returns the operation or message that has the most events, or the most bytes, whichever limit the run has reached. Reads the whole history. */
 export function largestPart(run: ActiveRun, limits: HistoryLimits, state: RowSource): string {
   const parts = new Map<string, { events: number; bytes: number }>();
+  let bytesBefore = 0;
   for (let seq = 0; seq <= run.lastSeq; seq += 1) {
     readValue(state, historyKey(run, seq), (row) => {
-      const name = nameOf(decodeLastEvent(seq, row, { group: 0, index: seq }).command);
+      const { command, historyBytes } = decodeLastEvent(seq, row, { group: 0, index: seq });
+      const name = nameOf(command);
       const { events = 0, bytes = 0 } = parts.get(name) ?? {};
-      parts.set(name, { events: events + 1, bytes: bytes + row.length });
+      parts.set(name, { events: events + 1, bytes: bytes + historyBytes - bytesBefore });
+      bytesBefore = historyBytes;
     });
   }
   const unit = run.historyLength >= (limits.historyEventsMax || Infinity) ? "events" : "bytes";
