@@ -418,8 +418,13 @@ export interface GraphRun<State>
   resume(options?: CallOptions): Promise<void>;
   /** Cancels the run, even if it is paused. Running nodes are aborted, and no others start. */
   stop(): Promise<void>;
-  /** Retries a dead letter, or starts a delayed node immediately. @throws {InvalidArgumentError} for an id that the run never had. */
-  retryNode(id: string): Promise<void>;
+  /**
+   * Retries a dead letter, or starts a delayed node immediately. A `flow` node fails again if it cannot tell whether an earlier child still
+   * counts. `children` then decides: `"resume"` uses that child's result, and `"restart"` starts it again.
+   *
+   * @throws {InvalidArgumentError} for an id that the run never had.
+   */
+  retryNode(id: string, options?: { children?: "resume" | "restart" | undefined }): Promise<void>;
   /** Removes a dead letter or a waiting node from the run. @throws {InvalidArgumentError} for a running node, or an id that the run never had. */
   discardNode(id: string): Promise<void>;
   /** Returns the past and future events of the run, until it has ended. */

@@ -1,4 +1,6 @@
 /** The items of a graph run, and the order in which they start: joins, priorities, concurrency limits and `canStart`. */
+import type { ReplayRules } from "../model/base/replay-rules.ts";
+import type { ChildrenChoice } from "../workflow/execution/node-children.ts";
 import type { NodeKeys } from "../workflow/execution/retried-keys.ts";
 import type { NextItem } from "./outcome.ts";
 
@@ -23,6 +25,22 @@ export interface Item {
   wasPutBack?: boolean;
   /** The idempotency keys that a retry uses again. Set when a graph that keeps dead letters starts it. */
   keys?: NodeKeys;
+  /** The operator's choice in its last retry. */
+  children?: ChildrenChoice | undefined;
+}
+
+/** A call of `retryNode`. */
+export interface Retry extends Pick<Item, "children"> {
+  readonly id: string;
+}
+
+/** Reads the payload of the signal `retryNode`: an id, or an id with a choice. Anything else is the id of no node. */
+export function retryOf(payload: unknown, rules: ReplayRules): Retry {
+  const { id, children } = Object(payload) as Record<string, unknown>;
+  const isChoice = children === "resume" || children === "restart";
+  return isChoice && rules.keepsRetriedWork
+    ? { id: id as string, children }
+    : { id: payload as string };
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The handle of a graph run, for the runtime and for the client. */
 import type { HistoryEvent } from "../api/description.ts";
 import type { GraphExecution, GraphRun, GraphSnapshot, GraphStatus } from "../api/graph.ts";
-import { optionsObject } from "../api/options.ts";
+import { oneOf, optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
 import { GRAPH_QUERIES } from "../model/base/names.ts";
 import type { GraphReport } from "./graph-report.ts";
@@ -26,7 +26,11 @@ export function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
     pause: (options) => run.pause(options),
     resume: (options) => run.resume(options),
     stop: () => run.cancel(),
-    retryNode: (id) => steer(run, "retryNode", id),
+    retryNode: async (id, options) => {
+      const { children } = optionsObject("retryNode", options, { known: ["children"] });
+      oneOf("retryNode.children", children, ["resume", "restart"]);
+      await steer(run, "retryNode", id, children && { id, children });
+    },
     discardNode: (id) => steer(run, "discardNode", id),
     subscribe: () => eventsOf(run),
   };
@@ -37,6 +41,7 @@ async function steer(
   run: WorkflowRun,
   name: "retryNode" | "discardNode",
   id: string,
+  payload: unknown = id,
 ): Promise<void> {
   // A run that cannot answer, such as one that is still queued, accepts signals all the same.
   const state = await run.query(GRAPH_QUERIES.item, id).catch(() => null);
@@ -45,7 +50,7 @@ async function steer(
     const expected = state === "unknown" ? "of this run, such as ocr#3" : "that is not running";
     refuse(`${name}: id`, `the id of a node ${expected}`, id);
   }
-  await run.signal(name, id);
+  await run.signal(name, payload);
 }
 
 /** Follows the history of a run, and of the runs that it continues as. */

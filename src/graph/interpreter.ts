@@ -7,7 +7,7 @@
  * recorded histories must replay on later versions.
  */
 import { createHash } from "node:crypto";
-import type { StepContext, StepOptions } from "../api/context.ts";
+import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphExecution } from "../api/graph.ts";
 import { CancelledError, GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
@@ -18,7 +18,7 @@ import { caught, type Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import { type Done, undoByRules1 } from "./done.ts";
 import { GraphChanges } from "./graph-changes.ts";
-import { type Item, Joins, ReadyItems } from "./graph-items.ts";
+import { type Item, Joins, ReadyItems, type Retry, retryOf } from "./graph-items.ts";
 import { type AnyGraphNode, type GraphPlan, verdictOf } from "./graph-plan.ts";
 import {
   answerFor,
@@ -46,7 +46,7 @@ import {
   type Renewal,
   UNDO_RATIO,
 } from "./renewal.ts";
-import { RewrittenKeys } from "./rewritten-keys.ts";
+import { GROWS, RewrittenKeys } from "./rewritten-keys.ts";
 import { assertFits, SizeWatch, sizeOf, stateWithin } from "./state-size.ts";
 
 /** The input of a run, apart from its first nodes. */
@@ -138,8 +138,8 @@ export class Interpreter {
   /** Runs the graph from its first nodes and resolves with the final state. */
   async run(first: readonly NextItem[]): Promise<unknown> {
     this.#support.showMetadata(this.#start.metadata);
-    this.#ctx.onSignal<string>("retryNode", (_ctx, id) => {
-      this.#retry(id);
+    this.#ctx.onSignal("retryNode", (_ctx, payload) => {
+      this.#retry(retryOf(payload, this.#support.rules));
     });
     this.#ctx.onSignal<string>("discardNode", (_ctx, id) => {
       this.#discard(id);
@@ -560,10 +560,13 @@ export class Interpreter {
     const { flow } = node;
     if (flow !== undefined) {
       this.#recordStart(item);
-      return this.#ctx.scope(nodeName, async (scoped) => {
+      const run = async (scoped: WorkflowContext): Promise<Outcome> => {
         const before = this.#before(nodeName);
         return parseOutcome(await flow(withCalls(scoped, calls), before.state, config), before);
-      });
+      };
+      return this.#support.flow(nodeName, item.children, (abortSignal) =>
+        this.#ctx.scope(nodeName, run, { abortSignal }),
+      );
     }
     if (item.next.isGated === true && !this.#support.rules.gatesGraphNodes) {
       await this.#gate(item);
@@ -737,10 +740,11 @@ export class Interpreter {
   }
 
   /** Retries a dead letter, or starts a delayed node at once. */
-  #retry(id: string): void {
+  #retry({ id, children }: Retry): void {
     const item = this.#items.get(id);
     if (item?.state === "dead" || item?.state === "delayed") {
       item.error = null;
+      if (children !== item.children) item.children = children;
       this.#noteDeadLetters();
       if (this.#support.isInPause && this.#support.rules.defersHeldRetries) {
         // The event of the timer follows the held ones.
@@ -772,8 +776,6 @@ export class Interpreter {
   }
 }
 
-const GROWS =
-  "a key of the graph's state is stored whole with each change and keeps growing; in a new version, give it a reducer and return only the new items in update";
 const TOO_LARGE =
   "the state of a graph does not fit into a value; the graph fails unless it shrinks";
 

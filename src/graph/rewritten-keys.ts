@@ -6,6 +6,10 @@ import { sizeOf } from "./state-size.ts";
 /** Changes are measured once the history has this share of its bytes, and a key is reported when it has taken as much again. */
 const HISTORY_RATIO = 0.05;
 
+/** The warning for such a key. */
+export const GROWS =
+  "a key of the graph's state is stored whole with each change and keeps growing; in a new version, give it a reducer and return only the new items in update";
+
 /** Watches the state of one run. */
 export class RewrittenKeys {
   readonly #reducers: ReadonlyMap<string, unknown>;

@@ -1,7 +1,13 @@
 // Goal: retrying or discarding a dead letter never pays twice, and never pays after a discard. Method: a provider that charges once per key.
-import { defineGraph, defineWorkflow, type StepContext, type WorkflowContext } from "raftwork";
+import {
+  defineGraph,
+  defineWorkflow,
+  NonRetryableError,
+  type StepContext,
+  type WorkflowContext,
+} from "raftwork";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test } from "vitest";
 
 const retry = { maximumAttempts: 1 };
 const never = (): Promise<never> => new Promise(() => {});
@@ -18,8 +24,18 @@ const slowCharging = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
 });
 
 const paying = defineWorkflow({ name: "paying", version: 1 }, async (ctx, person: string) =>
-  ctx.step("pay", () => person),
+  ctx.step("pay", () => {
+    if (unpayable.has(person)) throw new NonRetryableError("declined");
+    paidTo.push(person);
+    return person;
+  }),
 );
+const unpayable = new Set<string>();
+const paidTo: string[] = [];
+beforeEach(() => {
+  unpayable.clear();
+  paidTo.length = 0;
+});
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   async function started(nodes: object, options: object = {}) {
@@ -40,11 +56,12 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
     await runtime.sleep("1m");
     const handle = runtime.graph.getRun("w");
-    const again = async (id = "pay#0"): Promise<void> => {
-      await handle.retryNode(id);
+    const again = async (id = "pay#0", children?: "resume" | "restart"): Promise<void> => {
+      await handle.retryNode(id, { children });
       await runtime.sleep("1m");
     };
-    return { runtime, run, handle, again, [Symbol.asyncDispose]: () => runtime.close() };
+    const letters = async () => JSON.stringify((await handle.getStatus()).deadLetters);
+    return { runtime, run, handle, again, letters, [Symbol.asyncDispose]: () => runtime.close() };
   }
 
   /** A node whose executions end as listed, and then succeed. */
@@ -158,21 +175,116 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(shop.runtime.executions("pay")).toBe(4);
   });
 
-  test("a retried flow that gives a child without an id another input is refused", async () => {
-    const people = ["a", "b", "a"];
-    const { pay: report } = payment(down);
+  test.each([
+    { lists: [["a"], ["z", "a"]], children: "restart", paid: ["a", "z"] },
+    { lists: [["a at 1"], ["a at 2"]], children: "resume", paid: ["a at 1"] },
+  ] as const)(
+    "a new input beside an earlier child without an id needs a choice ($children), whatever the node catches",
+    async ({ lists, children, paid }) => {
+      let list: readonly string[] = lists[0];
+      const { pay: report } = payment(down);
+      const flow = async (ctx: WorkflowContext): Promise<void> => {
+        const people = await ctx.step("list", () => list);
+        await ctx
+          .map("person", people, (scope, one) => scope.runChild(paying, one))
+          .catch(() => ctx.runChild(paying, "invoice"))
+          .catch(() => {});
+        await ctx.step("report", report.execute, { retry }).catch((error: Error) => {
+          if (error.name !== "CancelledError") throw error;
+        });
+      };
+      await using shop = await started({ pay: { flow } });
+      list = lists[1];
+      await shop.again();
+      await shop.runtime.restart();
+      await shop.again();
+      expect(await shop.letters()).toMatch(/resume.*restart.*another input/);
+      expect(paidTo).toEqual(lists[0]);
+      await shop.again("pay#0", children);
+      await shop.run.waitForCompletion();
+      expect(paidTo).toEqual(paid);
+    },
+  );
+
+  test.each([["a", "b", "a"], ["b"]])(
+    "a retried flow finds children without ids by their inputs (%s, ...)",
+    async (...second) => {
+      let list = ["a", "a", "b"];
+      unpayable.add("b");
+      const flow = async (ctx: WorkflowContext): Promise<void> => {
+        for (const one of await ctx.step("list", () => list)) await ctx.runChild(paying, one);
+      };
+      await using shop = await started({ pay: { flow } });
+      list = second;
+      unpayable.clear();
+      await shop.again();
+      await shop.run.waitForCompletion();
+      expect(paidTo).toEqual(["a", "a", "b"]);
+    },
+  );
+
+  const undoings = {
+    "in a catch": async (ctx: WorkflowContext, ship: () => Promise<unknown>) =>
+      ship().catch(async (error: unknown) => {
+        await ctx.step("refund", () => {});
+        throw error;
+      }),
+    "in a later saga": (ctx: WorkflowContext, ship: () => Promise<unknown>) =>
+      ctx.saga("order", async (saga) => {
+        saga.addCompensation("paying", () => {});
+        await ship();
+      }),
+    "before a throw of its own": async (ctx: WorkflowContext, ship: () => Promise<unknown>) => {
+      if (
+        await ship().then(
+          () => true,
+          () => false,
+        )
+      )
+        return;
+      await ctx.step("refund", () => {});
+      throw new Error("not shipped");
+    },
+  };
+
+  for (const [where, undoing] of Object.entries(undoings)) {
+    test.each([
+      { children: "restart", paid: ["a", "a"] },
+      { children: "resume", paid: ["a"] },
+    ] as const)(
+      `a step ${where} may have undone the child, so the retry needs a choice ($children)`,
+      async ({ children, paid }) => {
+        const { keys, pay: ship } = payment(down);
+        const flow = async (ctx: WorkflowContext): Promise<void> => {
+          await ctx.runChild(paying, "a", { workflowId: "a" });
+          await undoing(ctx, () => ctx.step("ship", ship.execute, { retry }));
+        };
+        await using shop = await started({ pay: { flow } });
+        await shop.again();
+        expect(await shop.letters()).toMatch(/resume.*restart.*may have undone/);
+        expect(keys).toHaveLength(1);
+        await shop.again("pay#0", children);
+        await shop.run.waitForCompletion();
+        expect(paidTo).toEqual(paid);
+      },
+    );
+  }
+
+  test("a refund in one item of a map puts no other item's child in doubt", async () => {
+    const { pay: ship } = payment(down);
     const flow = async (ctx: WorkflowContext): Promise<void> => {
-      await ctx.runChild(paying, await ctx.step("next", () => people.shift() ?? ""));
-      await ctx.step("report", report.execute, { retry });
+      const errors = await ctx.map("person", ["a", "b"], async (scope, one) => {
+        await scope.runChild(paying, one);
+        if (one === "a") await scope.sleep("1s");
+        const send = () => scope.step("ship", one === "a" ? ship.execute : () => {}, { retry });
+        return undoings["in a catch"](scope, send).catch((error: unknown) => error);
+      });
+      if (errors[0] !== undefined) throw errors[0];
     };
     await using shop = await started({ pay: { flow } });
-    await shop.again();
-    await shop.runtime.restart();
-    const letters = await shop.runtime.getRun("w").query("raftwork:deadLetters");
-    expect(JSON.stringify(letters)).toMatch(/input of the child.*workflowId/);
-    await shop.again();
+    await shop.again("pay#0", "restart");
     await shop.run.waitForCompletion();
-    expect(shop.runtime.executions("pay")).toBe(1);
+    expect(paidTo).toEqual(["a", "b", "a"]);
   });
 
   test("dead letters keep their own keys when the graph continues as new", async () => {

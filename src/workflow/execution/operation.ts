@@ -29,11 +29,11 @@ import type {
   TimerSet,
   ValueOutcome,
 } from "../../model/commands/command.ts";
-import { errorOf, failureOf, isGivenUp, isInstance, isUnanswered } from "../../model/failure.ts";
+import { errorOf, isGivenUp, isInstance, isUnanswered } from "../../model/failure.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { RowSource } from "../../model/state/state-rows.ts";
-import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
+import { decodePayload } from "../../model/values/payload-codec.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
 import { cameFrom } from "./error-sources.ts";
 import { suppressUnhandled } from "./promise-listeners.ts";
@@ -513,16 +513,4 @@ export function isWait(failure: Failure): boolean {
   if (isGivenUp(failure)) return true;
   const isRequest = failure.code === "ERR_RETRY_AFTER";
   return isRequest && Reflect.get(errorOf(failure), "usesAttempt") === false;
-}
-
-/** Returns the `decide` of a verdict that has no value, and fails with what `check` throws. */
-export function checkVerdict(check: () => void): () => Outcome {
-  return () => {
-    try {
-      check();
-      return { type: "value", payload: encodePayload(undefined, { field: "", limitBytes: 100 }) };
-    } catch (error) {
-      return { type: "failure", failure: failureOf(error) };
-    }
-  };
 }

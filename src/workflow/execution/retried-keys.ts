@@ -1,6 +1,6 @@
 /**
- * RetriedKeys lets a retried graph node use the idempotency keys of its earlier executions, and the results of their children, although
- * its steps are new operations.
+ * RetriedKeys lets a retried graph node use the idempotency keys of its earlier executions, although its steps are new operations. It also
+ * holds their children (node-children.ts).
  *
  * Invariant: as in a fork, a step keeps its key unless it has failed with a known outcome or was undone. A key that may have had its
  * effect is not given up for a later failure.
@@ -10,18 +10,17 @@ import { UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { attemptsIn, isUnanswered } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
+import { type ChildrenChoice, type NodeChild, NodeChildren } from "./node-children.ts";
 import type { Operation, OperationOptions, StepWork } from "./operation.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
-/** The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. */
-export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | NodeChild>;
+/**
+ * The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. The children of a
+ * `flow` node are under `CHILDREN`.
+ */
+export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | Set<NodeChild>>;
 
-/** A child that an execution of a node has started. It may end after that execution. */
-export interface NodeChild {
-  readonly workflowId: string;
-  readonly runNumber: number;
-  /** Its encoded last command, once it has completed. */
-  end?: Uint8Array;
-}
+const CHILDREN = "children";
 
 /** Codes of failures after which the effect may stand: the outcome is unknown, or the result was refused. */
 const MAY_STAND =
@@ -32,21 +31,30 @@ export class RetriedKeys {
   /** By the first segment of the keys of a node's operations. */
   readonly running: Map<string, NodeKeys> = new Map();
 
-  /** The results of the children that are running. A continuation does not carry them over. */
-  readonly results: WeakMap<NodeChild, Promise<unknown>> = new WeakMap();
+  /** The operations that wait for the running children. A continuation does not carry them over. */
+  readonly waits: WeakMap<NodeChild, Operation> = new WeakMap();
+  readonly #children = new WeakMap<NodeKeys, NodeChildren>();
 
-  /** Returns the function that records the child of an operation, also after its node has failed; undefined outside of a node. */
-  childRecorder(key: string): ((child: NodeChild) => void) | undefined {
-    const [head = ""] = key.split("/", 1);
+  /** Starts to record the children of a running `flow` node; undefined if it cannot be retried. */
+  openChildren(
+    head: string,
+    choice: ChildrenChoice | undefined,
+    executor: RunExecutor,
+  ): NodeChildren | undefined {
     const keys = this.running.get(head);
-    return keys && ((child) => void keys.set(key.slice(head.length), child));
+    if (keys === undefined || !executor.call.rules.keepsRetriedWork) return undefined;
+    const earlier = keys.get(CHILDREN);
+    const all = earlier && !("key" in earlier) ? earlier : new Set<NodeChild>();
+    const seq = (): number => executor.consumedThrough;
+    const children = new NodeChildren({ all, head, choice, waits: this.waits, seq });
+    this.#children.set(keys.set(CHILDREN, all), children);
+    return children;
   }
 
-  /** Returns the child that an earlier execution has started in the place of this key. */
-  childOf(key: string): NodeChild | undefined {
-    const [head = ""] = key.split("/", 1);
-    const known = this.running.get(head)?.get(key.slice(head.length));
-    return known && "workflowId" in known ? known : undefined;
+  /** Returns the children of the node that a scope or an operation is in. */
+  childrenAround(path: string): NodeChildren | undefined {
+    const keys = this.running.get(path.split("/", 1)[0] ?? "");
+    return keys && this.#children.get(keys);
   }
 
   /** Called before an operation is created. */
@@ -54,13 +62,17 @@ export class RetriedKeys {
     const { key, work } = options;
     const [head = ""] = key.split("/", 1);
     const keys = this.running.get(head);
-    if (keys === undefined || work.type !== "step") return options;
+    if (keys === undefined) return options;
+    const children = this.#children.get(keys);
+    if (WORK_KINDS[work.type].hasEffect && !options.scope.cancelledBy) children?.called(key);
+    if (work.type !== "step") return options;
     const { undoes, keyRunId = runId } = work;
     if (undoes !== undefined) {
       const undone = (undoes === UNDOES_UNNAMED ? compensatedSaga(key) : undoes) ?? "";
       const map = (value: unknown): unknown => {
         if (!undone.endsWith("/")) keys.delete(undone.slice(head.length));
         else for (const at of keys.keys()) if ((head + at).startsWith(undone)) keys.delete(at);
+        if (undone.endsWith("/")) children?.undone(undone);
         return value;
       };
       return { ...options, hooks: { map } };

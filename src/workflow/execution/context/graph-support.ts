@@ -17,6 +17,7 @@ import { failureOf, isInstance } from "../../../model/failure.ts";
 import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
 import type { DeadLettersNote, RunExecutor } from "../executor.ts";
+import type { ChildrenChoice } from "../node-children.ts";
 import { OpenThrows } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
 import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
@@ -90,6 +91,11 @@ export class GraphSupport {
     return Math.max(events, historyBytes / (historyBytesMax || Infinity));
   }
 
+  /** Limit of the history in bytes; 0 for none. */
+  get historyBytesMax(): number {
+    return this.#executor.call.historyLimits.historyBytesMax;
+  }
+
   /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;
@@ -131,6 +137,18 @@ export class GraphSupport {
     const head = kind === "step" ? `step:${segment}` : segment;
     running.set(head, keys);
     return () => running.delete(head);
+  }
+
+  /** Calls `scope`, which opens that of a `flow` node. A retried node takes over its earlier children, or is refused. */
+  flow<T>(
+    name: string,
+    choice: ChildrenChoice | undefined,
+    scope: (abortSignal?: AbortSignal) => Promise<T>,
+  ): Promise<T> {
+    const head = scopeSegment(name, this.#calls.scope.count(countedAs("scope", name), 0));
+    return (
+      this.#executor.retriedKeys?.openChildren(head, choice, this.#executor)?.run(scope) ?? scope()
+    );
   }
 
   /** True while the function consumes the events that a pause has held. */

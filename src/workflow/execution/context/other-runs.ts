@@ -36,6 +36,7 @@ import {
   type ChildEnded,
   type ChildPolicy,
   decodeCommand,
+  type Outcome,
   type RunStart,
   type Sent,
   type Signal,
@@ -48,8 +49,8 @@ import {
 } from "../../../model/values/payload-codec.ts";
 import { invariant, unreachable } from "../../../util/assert.ts";
 import { ownCopy } from "../../../util/slab.ts";
+import type { NodeChild, NodeChildren } from "../node-children.ts";
 import {
-  checkVerdict,
   type Operation,
   type OperationWork,
   type SendOrigin,
@@ -58,7 +59,6 @@ import {
 } from "../operation.ts";
 import { suppressUnhandled } from "../promise-listeners.ts";
 import type { RegisteredWorkflow } from "../registry.ts";
-import type { NodeChild } from "../retried-keys.ts";
 import { endingOf } from "../run-ending.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
@@ -116,21 +116,54 @@ export function startChild(
   const startArguments = { definition: value, input, options: start, scheduled };
   const { work, encoded } = startWork(calls, startArguments, { field, child });
   const name = nameOf(value);
-  const { run, call } = calls.executor;
   const base = countedAs("child", name);
-  const retried = call.rules.keepsRetriedWork ? calls.executor.retriedKeys : undefined;
-  const key = retried && `${calls.scope.path}${base}#${calls.scope.count(base, 0)}`;
-  const record = key === undefined ? undefined : retried?.childRecorder(key);
-  if (key !== undefined && calls.scope.cancelledBy === null) {
-    const earlier = retried?.takeChild(key, start.workflowId);
-    if (earlier !== undefined) {
-      calls.scope.count(base);
-      record?.(earlier);
-      return takeOverChild(calls, earlier, { definition, encoded });
-    }
-  }
-  const inputHash = record && start.workflowId === undefined ? hashOf(encoded) : undefined;
-  const operation: Operation = calls.create(base, {
+  const children = calls.executor.retriedKeys?.childrenAround(calls.scope.path);
+  const inputHash = children && start.workflowId === undefined ? hashOf(encoded) : undefined;
+  const asked = {
+    definition,
+    name,
+    work,
+    child,
+    workflowId: start.workflowId,
+    inputHash,
+    children,
+  };
+  if (children === undefined || calls.scope.cancelledBy !== null) return newChild(calls, asked);
+  const resume = (earlier: NodeChild | undefined): Promise<ChildHandle> => {
+    if (earlier === undefined || !children.stands(earlier)) return newChild(calls, asked);
+    children.add(earlier, `${calls.scope.path}${base}#${calls.scope.count(base)}`);
+    return Promise.resolve(takeOverChild(calls, earlier, definition));
+  };
+  const named = start.workflowId === undefined ? undefined : children.claim(base, start.workflowId);
+  if (named !== undefined || !children.hasUnnamed(base)) return resume(named);
+  // The leader records the match, because an input may differ in a replay.
+  const decide = (): Outcome => {
+    const match = children.withInput(base, inputHash ?? "");
+    return { type: "value", payload: encodePayload(match, { field, limitBytes: Infinity }) };
+  };
+  const check = { name: "raftwork:child", work: { type: "verdict", decide } } as const;
+  return calls.create(countedAs("condition", check.name), check).promise.then((match) => {
+    const same = typeof match === "string" ? children.claim(base, match) : undefined;
+    return resume(same ?? children.claimAny(base));
+  });
+}
+
+/** A call of `ctx.startChild`, with its options checked. */
+interface AskedChild {
+  readonly definition: AnyWorkflow | null;
+  readonly name: string;
+  readonly work: SendWork;
+  readonly child: ChildPolicy;
+  readonly workflowId: string | undefined;
+  /** These two are set in a graph node that may be retried. */
+  readonly children: NodeChildren | undefined;
+  readonly inputHash: string | undefined;
+}
+
+function newChild(calls: ScopeOperations, asked: AskedChild): Promise<ChildHandle> {
+  const { definition, name, work, child, children, inputHash } = asked;
+  const { run, call } = calls.executor;
+  const operation: Operation = calls.create(countedAs("child", name), {
     name,
     work,
     hooks: {
@@ -141,12 +174,12 @@ export function startChild(
       answered: (event) => {
         const copiedFrom = call.copiedFrom(event);
         const workflowId =
-          start.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
+          asked.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
         const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
         const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const started = { workflowId, runNumber, ...(inputHash && { inputHash }) };
-        record?.(started);
+        const started = { workflowId, runNumber, at: "", ...(inputHash && { inputHash }) };
+        children?.add(started, operation.key);
         const { ended, knownAt } = awaitChild(calls, operation, started, {
           type: "child",
           child,
@@ -206,41 +239,25 @@ function childChoices(
 function takeOverChild(
   calls: ScopeOperations,
   earlier: NodeChild,
-  { definition, encoded }: { definition: AnyWorkflow | null; encoded: () => Uint8Array },
-): Promise<ChildHandle> {
+  definition: AnyWorkflow | null,
+): ChildHandle {
   const { executor, scope } = calls;
-  const { workflowId, runNumber, inputHash, end } = earlier;
+  const { workflowId, runNumber, end } = earlier;
   const target = { definition, workflowId, runNumber };
-  const wait = executor.retriedKeys?.waits.get(earlier);
-  let handle: ChildHandle;
-  if (end === undefined) {
-    invariant(wait !== undefined, `no operation waits for the running child ${workflowId}`);
-    // The wait moves to this scope, whose timeout or saga must cancel the child.
-    const { key, name, calledAt, work } = wait;
-    executor.operations.take(key);
-    const { ended } = awaitChild(calls, { key, name, scope, calledAt }, earlier, work);
-    void suppressUnhandled(wait.promise);
-    wait.resolve(ended);
-    handle = new ChildHandle(calls, target, ended);
-  } else {
+  if (end !== undefined) {
     const ending = endingOf("completed", decodeCommand(end, { group: 0, index: 0 }));
     const result = executor.decode(() => unwrapResult(workflowId, ending));
-    handle = new CompletedChildHandle(calls, target, result);
+    return new CompletedChildHandle(calls, target, result);
   }
-  if (inputHash === undefined) return Promise.resolve(handle);
-  // The leader records the comparison, because an input may differ in a replay.
-  const decide = checkVerdict(() => {
-    if (hashOf(encoded) === inputHash) return;
-    throw new InvalidArgumentError({
-      field: "ctx.startChild: input",
-      expected: `the input of the child ${JSON.stringify(workflowId)}, which this node started here before it was retried`,
-      found:
-        "another input, and a new child may repeat its effects. A child with a workflowId is recognized by that",
-    });
-  });
-  const name = "raftwork:child";
-  const check = { name, work: { type: "verdict", decide }, hooks: { map: () => handle } } as const;
-  return calls.create(countedAs("condition", name), check).promise as Promise<ChildHandle>;
+  const wait = executor.retriedKeys?.waits.get(earlier);
+  invariant(wait !== undefined, `no operation waits for the running child ${workflowId}`);
+  // The wait moves to this scope, whose timeout or saga must cancel the child.
+  const { key, name, calledAt, work } = wait;
+  executor.operations.take(key);
+  const { ended } = awaitChild(calls, { key, name, scope, calledAt }, earlier, work);
+  void suppressUnhandled(wait.promise);
+  wait.resolve(ended);
+  return new ChildHandle(calls, target, ended);
 }
 
 /** Returns "" for an input that cannot be encoded. */

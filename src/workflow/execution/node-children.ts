@@ -1,0 +1,209 @@
+/**
+ * NodeChildren lets one execution of a `flow` node take over the children of its earlier executions, so that a retry does not repeat their
+ * effects.
+ *
+ * Invariant: it does not guess. If a child may have been undone, or a new call may or may not stand for it, the node fails again until an
+ * operator chooses. The node's own code cannot catch that.
+ */
+import { InvalidArgumentError } from "../../errors/index.ts";
+import { sourcesOf } from "./error-sources.ts";
+import type { Operation } from "./operation.ts";
+
+/** What a retry does with the children that are in doubt. */
+export type ChildrenChoice = "resume" | "restart";
+
+/** A child that an execution of a node has started. It may end after that execution. */
+export interface NodeChild {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Hash of its input, which identifies it if it was not given a workflow id. */
+  readonly inputHash?: string;
+  /** Its operation key, without the node's own scope. */
+  at: string;
+  /** Its encoded last command, once it has completed. */
+  end?: Uint8Array;
+  /** True if its node did something that may have undone it. */
+  isInDoubt?: boolean;
+}
+
+interface NodeChildrenOptions {
+  /** The children of all executions. This one adds its own. */
+  readonly all: Set<NodeChild>;
+  /** The first segment of the keys of the node's operations. */
+  readonly head: string;
+  readonly choice: ChildrenChoice | undefined;
+  /** The operations that wait for running children. */
+  readonly waits: WeakMap<NodeChild, Operation>;
+  /** Returns the seq of the event that the function consumed last. */
+  readonly seq: () => number;
+}
+
+/** The children of one execution of a node. */
+export class NodeChildren {
+  readonly #options: NodeChildrenOptions;
+  /** The earlier children that no call has claimed, by workflow and then workflow id or input. */
+  readonly #unclaimed = new Map<string, Set<NodeChild>>();
+  /** Those that stand and have no id of their own, by workflow. */
+  readonly #unnamed = new Map<string, Set<NodeChild>>();
+  readonly #byWorkflowId = new Map<string, NodeChild>();
+  /** The turn in which this execution called each of its steps, children and other runs, by `at`. */
+  readonly #calledIn = new Map<string, number>();
+  readonly #claimedIn = new Map<NodeChild, number>();
+  readonly #refusal = new AbortController();
+  #refusedIn: number | undefined;
+
+  constructor(options: NodeChildrenOptions) {
+    this.#options = options;
+    const { all, choice } = options;
+    for (const child of all) {
+      if (choice === "restart" && child.isInDoubt && child.end) all.delete(child);
+      if (choice !== undefined) child.isInDoubt = false;
+    }
+    for (const child of all) {
+      const base = baseOf(child.at);
+      addTo(this.#unclaimed, identityOf(child), child);
+      this.#byWorkflowId.set(`${base} ${child.workflowId}`, child);
+      if (child.inputHash !== undefined && this.stands(child)) addTo(this.#unnamed, base, child);
+    }
+  }
+
+  /** Runs the node's scope, which the signal cancels at a refusal. @throws {InvalidArgumentError} for a refusal. */
+  async run<T>(scope: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
+    const doubted = [...this.#options.all].find(({ isInDoubt, end }) => isInDoubt && end);
+    if (doubted !== undefined)
+      throw refusal(doubted, "has completed, and a later call of the node may have undone it");
+    const { signal } = this.#refusal;
+    try {
+      const result = await scope(signal);
+      signal.throwIfAborted();
+      return result;
+    } catch (error) {
+      this.#noteDoubts(error);
+      throw signal.aborted ? signal.reason : error;
+    }
+  }
+
+  /** Called when the node creates a step, a child or a call to another run. */
+  called(key: string): void {
+    this.#calledIn.set(this.#at(key), this.#options.seq());
+  }
+
+  /** Records a child that this execution has started, also after it has failed, or has taken over. */
+  add(child: NodeChild, key: string): void {
+    child.at = this.#at(key);
+    this.#options.all.add(child);
+    this.#claimedIn.set(child, this.#calledIn.get(child.at) ?? this.#options.seq());
+  }
+
+  /** Forgets the children of a saga that has been undone. */
+  undone(path: string): void {
+    const { all } = this.#options;
+    for (const child of all) if (child.at.startsWith(this.#at(path))) all.delete(child);
+  }
+
+  /** True if the child has completed, or is running and not cancelled. */
+  stands(child: NodeChild): boolean {
+    const wait = this.#options.waits.get(child);
+    return child.end !== undefined || (wait?.isSettled === false && !wait.scope.cancelledBy);
+  }
+
+  /** True if a call of this workflow may stand for an earlier child that has no id of its own. */
+  hasUnnamed(base: string): boolean {
+    return this.#firstUnnamed(base) !== undefined;
+  }
+
+  /** Returns the workflow id of an earlier child with this input; null if there is none. */
+  withInput(base: string, inputHash: string): string | null {
+    const [first] = this.#unclaimed.get(`${base} ${inputHash}`) ?? [];
+    return first?.workflowId ?? null;
+  }
+
+  /** Claims the earlier child with this workflow id, or the next one with its input. It may have failed. */
+  claim(base: string, workflowId: string): NodeChild | undefined {
+    const named = this.#byWorkflowId.get(`${base} ${workflowId}`);
+    const same = named && this.#unclaimed.get(identityOf(named));
+    const [first] = same ?? [];
+    const child = named?.inputHash !== undefined && same?.has(named) ? named : first;
+    if (child === undefined) return undefined;
+    same?.delete(child);
+    this.#unnamed.get(base)?.delete(child);
+    return this.#options.all.delete(child) ? child : undefined;
+  }
+
+  /** Returns the child that the operator has chosen for a call with a new input. @throws {InvalidArgumentError} without a choice. */
+  claimAny(base: string): NodeChild | undefined {
+    const child = this.#firstUnnamed(base);
+    const { choice, seq } = this.#options;
+    if (child === undefined || choice === "restart") return undefined;
+    if (choice === "resume") return this.claim(base, child.workflowId);
+    this.#refusedIn ??= seq();
+    this.#refusal.abort(refusal(child, "has no workflowId, and the retry passes another input"));
+    throw this.#refusal.signal.reason;
+  }
+
+  #firstUnnamed(base: string): NodeChild | undefined {
+    for (const child of this.#unnamed.get(base) ?? [])
+      if (this.stands(child) && this.#options.all.has(child)) return child;
+    return undefined;
+  }
+
+  /**
+   * Marks the children that a later call may have undone, as a refund in a `catch` does. If the node failed with the error of a call, only
+   * the calls after that one count. Calls in another item of a map do not.
+   */
+  #noteDoubts(error: unknown): void {
+    const turns = sourcesOf(error).flatMap((key) => this.#calledIn.get(this.#at(key)) ?? []);
+    const failedIn = this.#refusedIn ?? (turns.length > 0 ? Math.min(...turns) : -1);
+    // The last turn with a call, by the path of a scope and the name of what follows it.
+    const lastCalls = new Map<string, Map<string, number>>();
+    for (const [at, turn] of this.#calledIn) {
+      // The compensations of a refused retry are called in the turn of the refusal.
+      if (turn < failedIn || (turn === failedIn && this.#refusedIn === undefined)) continue;
+      for (const [path, name] of levelsOf(at))
+        lastCalls.set(path, (lastCalls.get(path) ?? new Map<string, number>()).set(name, turn));
+    }
+    for (const child of this.#options.all) {
+      const since = this.#claimedIn.get(child) ?? -1;
+      const levels = levelsOf(child.at);
+      child.isInDoubt ||= levels.some(([path, own], depth) =>
+        [...(lastCalls.get(path) ?? [])].some(
+          ([name, turn]) => turn > since && (name !== own || depth === levels.length - 1),
+        ),
+      );
+    }
+  }
+
+  #at(key: string): string {
+    return key.slice(this.#options.head.length + 1);
+  }
+}
+
+/** Returns `child:NAME` for the key of a child. */
+function baseOf(at: string): string {
+  return at.slice(at.lastIndexOf("/") + 1, at.lastIndexOf("#"));
+}
+
+function identityOf({ at, inputHash, workflowId }: NodeChild): string {
+  return `${baseOf(at)} ${inputHash ?? `=${workflowId}`}`;
+}
+
+/** Returns each segment of a key as the path before it, and its name without the number. */
+function levelsOf(at: string): [path: string, name: string][] {
+  const segments = at.split("/");
+  return segments.map((one, depth) => [
+    segments.slice(0, depth).join("/"),
+    one.replace(/#\d+$/, ""),
+  ]);
+}
+
+function addTo(groups: Map<string, Set<NodeChild>>, key: string, child: NodeChild): void {
+  groups.set(key, (groups.get(key) ?? new Set<NodeChild>()).add(child));
+}
+
+function refusal({ workflowId }: NodeChild, reason: string): InvalidArgumentError {
+  return new InvalidArgumentError({
+    field: "the option children of retryNode",
+    expected: '"resume" to use the results of earlier children, or "restart" to start them again',
+    found: `none; the child ${JSON.stringify(workflowId)} ${reason}`,
+  });
+}
