@@ -15,7 +15,7 @@ import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { measureGraphPage } from "./graph-page.ts";
 import { runHistory } from "./history.ts";
-import { measureLargeValues } from "./large-values.ts";
+import { measureLargeValues, measureRecords } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
 import { measureLoading } from "./loading.ts";
@@ -57,6 +57,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --graph-page 10000                          opening a graph with that many executions, in Chromium
   --dashboard 100000                          all requests of the dashboard to a node with that many runs
   --backup 1000                               backing up and restoring that many MB
+  --records [--nodes 3]                       steps that return 20 and 200 KB of API records
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
   --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
 
@@ -65,7 +66,7 @@ Options:
   --raft-host inline|thread    default: the package's, inline on one node and thread on three
   --busy-poll on|off           default: the package's
   --encrypted                  with --backup or a workload: encrypt the data directories
-  --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
+  --beside FOLDER              with --nodes 3 or --records: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
   --json                       print one JSON line for each figure, and nothing else
   -h, --help                   print this text
@@ -99,6 +100,7 @@ const { values, positionals } = parseArgs({
     "graph-page": { type: "string" },
     dashboard: { type: "string" },
     backup: { type: "string" },
+    records: { type: "boolean" },
     counts: { type: "boolean" },
     compare: { type: "string" },
     "growth-max": { type: "string" },
@@ -158,7 +160,7 @@ function count(name: string, text: string, min: number): number {
   throw new Error(`Expected --${name} to be a whole number of at least ${min}, got ${text}`);
 }
 
-/** Runs a benchmark. With three nodes, `tree` selects the folder of another clone to measure. */
+/** Runs a benchmark. With three nodes or `--records`, `tree` selects the folder of another clone to measure. */
 type Benchmark = (tree?: string) => Promise<Figure[]>;
 
 /** Benchmarks that are selected by their own option, whose value is their size. */
@@ -197,7 +199,10 @@ const SIZED = [
 
 function chosen(): Benchmark {
   const { workload } = values;
-  const options = ["workload" as const, "counts" as const, ...SIZED.map(({ option }) => option)];
+  const options = [
+    ...(["workload", "counts", "records"] as const),
+    ...SIZED.map(({ option }) => option),
+  ];
   const found = options.filter((option) => values[option] !== undefined);
   if (found.length > 1) {
     throw new Error(`Expected one of --${options.join(", --")}, got --${found.join(" and --")}`);
@@ -205,6 +210,10 @@ function chosen(): Benchmark {
   if (values.counts === true) {
     const nodes = oneOf("nodes", ["1", "3"]);
     return () => measureCounts(Number(nodes));
+  }
+  if (values.records === true) {
+    const nodes = oneOf("nodes", ["1", "3"]);
+    return (tree) => measureRecords(Number(nodes), tree);
   }
   for (const { option, min, measure } of SIZED) {
     const text = values[option];
@@ -230,8 +239,8 @@ if (!Object.hasOwn(DISTURBANCES, disturbance)) {
   throw new Error(`Expected --disturbed-by to be one of ${known}, got ${disturbance}`);
 }
 const { beside } = values;
-if (beside !== undefined && values.nodes !== "3") {
-  throw new Error(`Expected --nodes 3 with --beside, got ${values.nodes}`);
+if (beside !== undefined && values.nodes !== "3" && values.records !== true) {
+  throw new Error(`Expected --nodes 3 or --records with --beside, got ${values.nodes}`);
 }
 const turns = count("turns", values.turns, 1);
 const benchmarks: Record<string, Benchmark> = {

@@ -9,7 +9,7 @@ import { availableParallelism, constants, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { FIGURES, median } from "./workloads.mjs";
+import { FIGURES, median, RECORD_FIGURES } from "./workloads.mjs";
 
 /** The rows of the table: a file in contestants/ and a number of nodes. The first with each number is the base of the ratios. */
 const CONTESTANTS = [
@@ -25,6 +25,7 @@ const USAGE = `Usage: node bench/peers/main.mjs [options]
   --rounds 3      turns of each contestant; figures are their medians
   --percent 100   length of the warm-ups and measurements
   --only A,B      some of ${CONTESTANTS.join(", ")}
+  --records       measure the processor time of steps that return 20 and 200 KB of API records
   --json          print one JSON line for each figure instead of the table
   -h, --help      print this text
 
@@ -86,7 +87,7 @@ async function pack(directory) {
 }
 
 /** Returns the results of all turns, by contestant. */
-async function measure({ contestants, rounds, percent }, parent) {
+async function measure({ contestants, rounds, percent, records, columns }, parent) {
   // PostgreSQL runs as another user if this one is root.
   fs.chmodSync(parent, 0o711);
   const packed = await pack(parent);
@@ -97,14 +98,21 @@ async function measure({ contestants, rounds, percent }, parent) {
       const directory = fs.mkdtempSync(join(parent, "turn-"));
       fs.chmodSync(directory, 0o711);
       const scale = percent / 100;
-      const plan = JSON.stringify({ name, nodes: Number(nodes), scale, directory, packed });
+      const plan = JSON.stringify({
+        name,
+        nodes: Number(nodes),
+        scale,
+        directory,
+        packed,
+        records,
+      });
       const startedAt = performance.now();
       process.stderr.write(`round ${round} of ${rounds}, ${contestant}\n`);
       await run([...ISOLATED, process.execPath, TURN, plan], { cwd: directory, env: ENV });
       const result = JSON.parse(fs.readFileSync(join(directory, "result.json"), "utf8"));
       turns.get(contestant).push(result);
       fs.rmSync(directory, { recursive: true });
-      const figures = FIGURES.map(({ metric }) => `${metric}=${format(result[metric])}`).join(" ");
+      const figures = columns.map(({ metric }) => `${metric}=${format(result[metric])}`).join(" ");
       process.stderr.write(`  ${format((performance.now() - startedAt) / 1000)} s: ${figures}\n`);
     }
   }
@@ -119,18 +127,18 @@ function medianOf(turns, metric) {
   return median(turns.map((turn) => turn[metric]));
 }
 
-function printTable(results, { rounds, percent }) {
+function printTable(results, { rounds, percent, columns }) {
   const rows = results.map((turns) => {
     const [{ title, nodes }] = turns;
     const base = results.find(([other]) => other.nodes === nodes);
-    const cells = FIGURES.map(({ metric, unit }) => {
+    const cells = columns.map(({ metric, unit }) => {
       const value = medianOf(turns, metric);
       const ratio = (value / medianOf(base, metric)).toPrecision(2);
       return `${format(value)} ${unit}${base === turns ? "" : ` (${Number(ratio)}×)`}`;
     });
     return `| ${[title, nodes, ...cells].join(" | ")} |`;
   });
-  const headings = ["engine", "nodes", ...FIGURES.map(({ heading }) => heading)];
+  const headings = ["engine", "nodes", ...columns.map(({ heading }) => heading)];
   console.log(`| ${headings.join(" | ")} |\n${"|---".repeat(headings.length)}|`);
   console.log(`${rows.join("\n")}\n`);
   console.log(
@@ -140,10 +148,10 @@ function printTable(results, { rounds, percent }) {
 }
 
 /** Prints the format of `npm run bench -- --json`, which `--compare` reads. */
-function printJson(results) {
+function printJson(results, { columns }) {
   for (const turns of results) {
     const [{ name, title, nodes }] = turns;
-    for (const { workload, metric, unit } of FIGURES) {
+    for (const { workload, metric, unit } of columns) {
       const rounds = turns.map((turn) => Number(turn[metric].toPrecision(5)));
       const figure = { workload, nodes, metric: `${name}_${metric}`, value: median(rounds), unit };
       console.log(JSON.stringify({ ...figure, title, rounds }));
@@ -162,6 +170,7 @@ async function main() {
       rounds: { type: "string", default: "3" },
       percent: { type: "string", default: "100" },
       only: { type: "string", default: CONTESTANTS.join(",") },
+      records: { type: "boolean", default: false },
       json: { type: "boolean" },
       help: { type: "boolean", short: "h" },
     },
@@ -176,6 +185,8 @@ async function main() {
     contestants: CONTESTANTS.filter((name) => only.includes(name)),
     rounds: count("rounds", values.rounds, 1),
     percent: count("percent", values.percent, 1),
+    records: values.records,
+    columns: values.records ? RECORD_FIGURES : FIGURES,
   };
   if (!fs.existsSync(new URL("node_modules", import.meta.url))) {
     throw new Error("The other engines are not installed: run `npm ci --prefix bench/peers`");
@@ -192,7 +203,7 @@ async function main() {
   const directory = fs.mkdtempSync(join(parent, "raftwork-peers-"));
   try {
     const results = await measure(options, directory);
-    return values.json ? printJson(results) : printTable(results, options);
+    return values.json ? printJson(results, options) : printTable(results, options);
   } finally {
     fs.rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   }

@@ -5,7 +5,7 @@
 import { writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { runWorkloads } from "./workloads.mjs";
+import { runRecords, runWorkloads } from "./workloads.mjs";
 
 const STALL_MS = 120_000;
 
@@ -13,14 +13,15 @@ if (process.pid !== 1 || Object.keys(networkInterfaces()).join() !== "lo") {
   throw new Error("A turn needs namespaces of its own with loopback only: run main.mjs");
 }
 const plan = JSON.parse(process.argv[2]);
-const { name, nodes, scale, directory } = plan;
+const { name, nodes, scale, directory, records } = plan;
 const watchdog = setTimeout(() => {
   throw new Error(`${name} has completed no run for ${STALL_MS} ms`);
 }, STALL_MS);
 
 const { start } = await import(`./contestants/${name}.mjs`);
 const contestant = await start(plan);
-const figures = await runWorkloads(contestant, scale, () => watchdog.refresh());
+const measure = records ? runRecords : runWorkloads;
+const figures = await measure(contestant, scale, () => watchdog.refresh());
 const result = { name, nodes, title: contestant.title, ...figures };
 writeFileSync(join(directory, "result.json"), JSON.stringify(result));
 process.exit(0);

@@ -23,7 +23,7 @@ async function parallel(ctx, run) {
   return checksum(await Promise.all(steps));
 }
 
-async function open({ packed, directory, nodes, database }, number) {
+async function open({ packed, directory, nodes, database, records }, number) {
   const require = createRequire(join(packed, "package.json"));
   const { defineWorkflow, WorkflowRuntime } = require("raftwork");
   const workflows = {
@@ -39,6 +39,8 @@ async function open({ packed, directory, nodes, database }, number) {
     dataDir: join(directory, member.nodeId),
     log: database && require("raftwork/postgres").postgresLog({ url: database.url }),
     workflows: Object.values(workflows),
+    // Where processor time is measured, polling would count time that the node waits.
+    ...(records && { busyPoll: false }),
     ...(nodes > 1 && { ...member, cluster: { initialNodes } }),
   });
   return { runtime, workflows, version: require("./package.json").version };
