@@ -4,7 +4,8 @@ import { isSameValue } from "../api/same-value.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { ReplayRules } from "../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../model/values/payload-codec.ts";
-import { NOT_PLAIN, plainCopy, setField } from "../model/values/payload-walk.ts";
+import { setField } from "../model/values/payload-copy.ts";
+import { NOT_PLAIN, plainCopy } from "../model/values/payload-walk.ts";
 import type { Reducer } from "./graph-plan.ts";
 import type { Outcome } from "./outcome.ts";
 

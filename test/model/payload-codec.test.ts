@@ -13,8 +13,8 @@ import {
   encodeChecked,
   encodePayload,
 } from "../../src/model/values/payload-codec.ts";
-import { exactCopy } from "../../src/model/values/payload-copy.ts";
-import { NESTING_MAX, NOT_PLAIN, plainCopy } from "../../src/model/values/payload-walk.ts";
+import { exactCopy, NESTING_MAX } from "../../src/model/values/payload-copy.ts";
+import { NOT_PLAIN, plainCopy } from "../../src/model/values/payload-walk.ts";
 import { cases, slowTest } from "../support/suite.ts";
 
 const options = { field: "result", limitBytes: 1_048_576 };

@@ -3,7 +3,8 @@
  *
  * The first byte is the format: 0 for plain JSON, 1 for superjson, which covers Date, Map, Set, BigInt, URL, RegExp, bytes, built-in
  * errors, undefined, NaN, the infinities, -0 and registered types. A walk over the value picks the format and rejects everything else
- * with its path, because superjson would silently flatten, drop or accept most of it.
+ * with its path, because superjson would silently flatten, drop or accept most of it. Ordinary data is written in superjson's form by that
+ * walk itself (payload-walk.ts), several times as fast.
  *
  * As with JSON and structuredClone, non-enumerable fields and symbol keys are omitted, and getters are read.
  *
@@ -20,8 +21,15 @@ import {
 import { BRIEF, utf8Length } from "../../util/slab.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
 import { loadSuperjson } from "./load-superjson.cjs";
-import { bytesOfText, exactCopy, isErrorParts, isTypeParts, WrittenBytes } from "./payload-copy.ts";
-import { NOT_PLAIN, type PayloadOptions, plainCopy } from "./payload-walk.ts";
+import {
+  bytesOfText,
+  exactCopy,
+  isErrorParts,
+  isTypeParts,
+  type PayloadOptions,
+  WrittenBytes,
+} from "./payload-copy.ts";
+import { NOT_PLAIN, type Written, writtenFast } from "./payload-walk.ts";
 import {
   EncodedInstance,
   reviveInstance,
@@ -51,8 +59,8 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
  * @throws {PayloadTooLargeError} if the result is larger than `limitBytes`.
  */
 export function encodePayload(value: unknown, options: PayloadOptions): Uint8Array {
-  const { format, text } = written(value, options);
-  return toBytes(format, text, options);
+  const { isRich, text } = written(value, options);
+  return toBytes(isRich, text, options);
 }
 
 /**
@@ -64,10 +72,10 @@ export function encodeWithNotes(
   notes: readonly string[],
   options: PayloadOptions,
 ): Uint8Array {
-  const { format, text } = written(value, options);
-  if (notes.length === 0) return toBytes(format, text, options);
-  const rich = format === FORMAT_RICH ? text : `{"json":${text}}`;
-  return toBytes(FORMAT_RICH, `${rich.slice(0, -1)},"notes":${JSON.stringify(notes)}}`, options);
+  const { isRich, text } = written(value, options);
+  if (notes.length === 0) return toBytes(isRich, text, options);
+  const rich = isRich ? text : `{"json":${text}}`;
+  return toBytes(true, `${rich.slice(0, -1)},"notes":${JSON.stringify(notes)}}`, options);
 }
 
 /** Returns the notes of a payload; none if it has no readable ones. */
@@ -104,48 +112,24 @@ interface CheckedPayload {
  * @throws as {@link encodePayload}, and {MalformedBytesError} if the payload cannot be decoded.
  */
 export function encodeChecked(value: unknown, options: PayloadOptions): CheckedPayload {
-  const plain = plainCopyOf(value, options);
-  if (plain !== NOT_PLAIN) {
-    return { payload: toBytes(FORMAT_PLAIN, JSON.stringify(plain), options), value: plain };
-  }
-  const { format, text, copy } = writtenExactly(value, options);
-  const payload = toBytes(format, text, options);
+  const { isRich, text, copy } = written(value, options);
+  const payload = toBytes(isRich, text, options);
   if (copy !== NOT_PLAIN) return { payload, value: copy };
   const decoded = decodeLeniently(payload, options.field);
   return { payload, value: decoded, lacksType: missingTypes.has(decoded as object) };
 }
 
-/** A value serialized as text. */
-interface Written {
-  readonly format: number;
-  readonly text: string;
-  /** The decoded value of the text; NOT_PLAIN if that requires parsing it. */
-  readonly copy: unknown;
-}
-
 function written(value: unknown, options: PayloadOptions): Written {
-  const plain = plainCopyOf(value, options);
-  if (plain === NOT_PLAIN) return writtenExactly(value, options);
-  // Serialize the copy, because a getter or proxy could return something different the second time.
-  return { format: FORMAT_PLAIN, text: JSON.stringify(plain), copy: plain };
-}
-
-/** Serializes a value that is not plain JSON at first sight. */
-function writtenExactly(value: unknown, options: PayloadOptions): Written {
-  if (value === undefined) return { format: FORMAT_RICH, text: UNDEFINED_TEXT, copy: NOT_PLAIN };
-  const { isRich, copy } = exactCopy(value, options);
-  if (isRich) return { format: FORMAT_RICH, text: richTextOf(copy), copy: NOT_PLAIN };
-  return { format: FORMAT_PLAIN, text: JSON.stringify(copy), copy };
-}
-
-function plainCopyOf(value: unknown, { limitBytes }: PayloadOptions): unknown {
-  if (value === undefined) return NOT_PLAIN;
-  try {
-    return plainCopy(value, limitBytes);
-  } catch {
-    // A getter or proxy threw. The exact walk finds its path.
-    return NOT_PLAIN;
+  if (value === undefined) return { isRich: true, text: UNDEFINED_TEXT, copy: undefined };
+  const fast = writtenFast(value, options.limitBytes);
+  if (fast !== null) {
+    // A process that cannot load the decoder must not store the value.
+    if (fast.isRich) richJson();
+    return fast;
   }
+  const { isRich, copy } = exactCopy(value, options);
+  if (isRich) return { isRich, text: richTextOf(copy), copy: NOT_PLAIN };
+  return { isRich, text: JSON.stringify(copy), copy };
 }
 
 /**
@@ -268,14 +252,14 @@ function checkAnnotations(tree: unknown): void {
   for (const subtree of Object.values(below)) checkAnnotations(subtree);
 }
 
-function toBytes(format: number, text: string, options: PayloadOptions): Uint8Array {
+function toBytes(isRich: boolean, text: string, options: PayloadOptions): Uint8Array {
   const { limitBytes } = options;
   const size = 1 + utf8Length(text);
   if (size > limitBytes) {
     throw new PayloadTooLargeError({ field: options.field, limitBytes, actualBytes: size });
   }
   const piece = BRIEF.start(size);
-  piece.byte(format);
+  piece.byte(isRich ? FORMAT_RICH : FORMAT_PLAIN);
   piece.text(text, size - 1);
   return piece.finish();
 }

@@ -1,5 +1,5 @@
 /**
- * The exact walk, for values that the fast walk does not recognize as plain. It makes the copy that is serialized, or throws with the path
+ * The exact walk, for values that the fast walk (payload-walk.ts) does not handle. It makes the copy that is serialized, or throws with the path
  * of the part that would not survive the round trip. Also classifies objects, and encodes byte arrays.
  *
  * The copy has only data properties and objects of this realm's classes. Getters, proxies and objects of other realms are read once, and
@@ -20,7 +20,6 @@ import {
   fieldKeysOf,
   SEPARATE_PROPERTIES,
 } from "./error-revival.ts";
-import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
 import {
   EncodedInstance,
   findType,
@@ -28,6 +27,19 @@ import {
   type TypeParts,
   type ValueType,
 } from "./value-types.ts";
+
+/** Maximum nesting depth of containers. */
+export const NESTING_MAX = 64;
+
+/** The name of a value in error messages, and its size limit. */
+export interface PayloadOptions {
+  /** The caller's name for the value: `result`, `input`, `value of "status"`. */
+  readonly field: string;
+  /** Maximum size of the encoded value (`payloadBytesMax`). */
+  readonly limitBytes: number;
+  /** Encodes the value as if no type were registered. @defaultValue false */
+  readonly ignoresTypes?: boolean;
+}
 
 /** A copy that is ready to be serialized. */
 interface ExactCopy {
@@ -391,6 +403,14 @@ class Copying {
   }
 }
 
+/** Sets a field. If Object.prototype has the key too and is frozen or has a setter, plain assignment would throw or set nothing. */
+export function setField(copy: Record<string, unknown>, key: string, value: unknown): void {
+  if (key in copy) {
+    const property = { value, enumerable: true, writable: true, configurable: true };
+    Object.defineProperty(copy, key, property);
+  } else copy[key] = value;
+}
+
 function step(key: string): string {
   return IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 }
@@ -402,7 +422,7 @@ function step(key: string): string {
  * it adds no methods, like rows of database drivers, ORM entities and dates of fake timers. If the base is Object, it must add no getters
  * either, so that everything its type declares is preserved.
  */
-function decodedClass(value: object): string | null {
+export function decodedClass(value: object): string | null {
   let prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === null) return "Object";
   let isPlain = true;
@@ -500,7 +520,10 @@ const ARRAY_BUFFER_MARK = "  ";
 const IS_LITTLE_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1;
 
 /** True for a value that {@link textOfBytes} encodes. `name` is the built-in class that it is decoded as. */
-function isBytes(value: object, name: string | null): value is ArrayBufferView | ArrayBuffer {
+export function isBytes(
+  value: object,
+  name: string | null,
+): value is ArrayBufferView | ArrayBuffer {
   if (name === "ArrayBuffer") return true;
   return (
     name !== null && ArrayBuffer.isView(value) && (name === "Buffer" || TYPED_ARRAYS.has(name))
@@ -508,7 +531,7 @@ function isBytes(value: object, name: string | null): value is ArrayBufferView |
 }
 
 /** Encodes bytes as text. @throws {TypeError} on a big-endian platform, for typed arrays other than Uint8Array. */
-function textOfBytes(value: ArrayBufferView | ArrayBuffer, name: string): string {
+export function textOfBytes(value: ArrayBufferView | ArrayBuffer, name: string): string {
   if (!ArrayBuffer.isView(value))
     return written("Uint8Array", Buffer.from(value), ARRAY_BUFFER_MARK);
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);

@@ -1,31 +1,57 @@
 /**
- * The fast walk over a value before it is encoded, and the parts that both walks share.
+ * The fast walk over a value, which checks, copies and annotates ordinary data in one pass: JSON, undefined, dates, bytes, BigInt, the
+ * numbers that JSON lacks, and instances that are stored as plain data, such as database rows.
  *
- * Nearly every value is plain JSON: `plainCopy` checks that and copies the value in the same pass. All other values go to `exactCopy`
- * (payload-copy.ts). Both walks count a lower bound of the encoded size, so a small value that references one large part many times costs
- * no more work than the limit allows.
+ * Invariants: it writes the same text as superjson does for the result of `exactCopy` (payload-copy.ts), and it refuses nothing: every other
+ * value goes to that walk, which has the error messages. Both walks count the same lower bound of the encoded size, so a small value that
+ * references one large part many times costs no more work than the limit allows.
  */
+import {
+  bytesOfText,
+  decodedClass,
+  isBytes,
+  NESTING_MAX,
+  setField,
+  textOfBytes,
+} from "./payload-copy.ts";
+import { EncodedInstance, findType } from "./value-types.ts";
 
-/** Maximum nesting depth of containers. */
-export const NESTING_MAX = 64;
-
-/** The name of a value in error messages, and its size limit. */
-export interface PayloadOptions {
-  /** The caller's name for the value: `result`, `input`, `value of "status"`. */
-  readonly field: string;
-  /** Maximum size of the encoded value (`payloadBytesMax`). */
-  readonly limitBytes: number;
-  /** Encodes the value as if no type were registered. @defaultValue false */
-  readonly ignoresTypes?: boolean;
-}
-
-/** Remaining bytes of the limit. A walk subtracts only a lower bound of the encoded size. */
-interface Budget {
-  left: number;
-}
-
-/** Returned by `plainCopy` for a value that is not plain JSON. */
+/** Returned for a value that needs the exact walk. */
 export const NOT_PLAIN: unique symbol = Symbol("not plain");
+
+/** A value serialized as text. */
+export interface Written {
+  /** True for superjson's form, false for plain JSON. */
+  readonly isRich: boolean;
+  readonly text: string;
+  /** The decoded value of the text; NOT_PLAIN if that requires parsing it. */
+  readonly copy: unknown;
+}
+
+/** A rich leaf, or a container that has some. */
+interface RichPart {
+  /** Its key in its container. */
+  key: string | number;
+  /** The annotation of a leaf as JSON, or the rich parts of a container. */
+  readonly annotation: string | RichPart[];
+  /** The decoded value of a leaf. */
+  readonly value: unknown;
+  /** Number of leaves. */
+  readonly count: number;
+}
+
+interface Walk {
+  readonly isOnlyPlain: boolean;
+  /** Remaining bytes of the limit. */
+  left: number;
+  /** Set if the part that was just copied is rich, until its container takes it. */
+  rich: RichPart | null;
+  hasPrototypeKey: boolean;
+  /** True if the value has an object of another class or realm. */
+  hasInstance: boolean;
+}
+
+type Container = Record<string | number, unknown>;
 
 /**
  * Copies a value that survives a JSON round trip exactly; the copy equals the result of that round trip. Returns NOT_PLAIN for all other
@@ -34,62 +60,164 @@ export const NOT_PLAIN: unique symbol = Symbol("not plain");
  * Each part is read once, as JSON reads it: getters and proxies are invoked, and non-enumerable fields are skipped.
  */
 export function plainCopy(value: unknown, limitBytes: number): unknown {
-  return copied(value, 0, { left: limitBytes });
+  const walk = {
+    isOnlyPlain: true,
+    left: limitBytes,
+    rich: null,
+    hasPrototypeKey: false,
+    hasInstance: false,
+  };
+  return copied(value, 0, walk);
 }
 
-function copied(value: unknown, depth: number, budget: Budget): unknown {
-  budget.left -= 1;
-  switch (typeof value) {
-    case "string":
-      budget.left -= value.length;
-      return budget.left >= 0 ? value : NOT_PLAIN;
-    case "boolean":
-      return value;
-    case "number":
-      return Number.isFinite(value) && !Object.is(value, -0) ? value : NOT_PLAIN;
-    case "object":
-      if (value === null) return null;
-      if (depth >= NESTING_MAX || budget.left < 0) return NOT_PLAIN;
-      return copiedContainer(value, depth, budget);
-    default:
-      return NOT_PLAIN;
+/** Serializes ordinary data. Returns null for any other value, and for one that may exceed `limitBytes`. */
+export function writtenFast(value: unknown, limitBytes: number): Written | null {
+  const walk: Walk = {
+    isOnlyPlain: false,
+    left: limitBytes,
+    rich: null,
+    hasPrototypeKey: false,
+    hasInstance: false,
+  };
+  let copy: unknown;
+  try {
+    copy = copied(value, 0, walk);
+  } catch {
+    // A getter or proxy threw, or a date is invalid. The exact walk finds the path.
+    return null;
   }
+  const { rich } = walk;
+  if (copy === NOT_PLAIN || (walk.left < 0 && (rich !== null || walk.hasInstance))) return null;
+  // Serialize the copy, because a getter or proxy could return something different the second time.
+  if (rich === null) return { isRich: false, text: JSON.stringify(copy), copy };
+  if (walk.hasPrototypeKey) return null;
+  const json = JSON.stringify(copy);
+  let values = rich.annotation;
+  if (typeof values === "string") copy = rich.value;
+  else values = `{${restoreLeaves(copy as Container, values, "").slice(1)}}`;
+  return { isRich: true, text: `{"json":${json},"meta":{"values":${values},"v":1}}`, copy };
 }
 
-function copiedContainer(value: object, depth: number, budget: Budget): unknown {
+/** Copies a part as JSON. A rich leaf is replaced with its stored form. */
+function copied(value: unknown, depth: number, walk: Walk): unknown {
+  walk.left -= 1;
+  if (typeof value === "string") {
+    walk.left -= value.length;
+    return walk.left >= 0 ? value : NOT_PLAIN;
+  }
+  if (typeof value === "number") {
+    if (Object.is(value, -0)) return leaf(walk, '["number"]', value, "-0");
+    return Number.isFinite(value) ? value : leaf(walk, '["number"]', value, `${value}`);
+  }
+  if (value === null || typeof value === "boolean") return value;
+  if (value === undefined) return leaf(walk, '["undefined"]', value, null);
+  if (typeof value === "bigint") return leaf(walk, '["bigint"]', value, `${value}`);
+  if (typeof value !== "object" || depth >= NESTING_MAX || walk.left < 0) return NOT_PLAIN;
   // Check the prototype first: listing the keys of a typed array would create a string for every byte.
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype === Array.prototype) {
-    return Array.isArray(value) ? copiedArray(value, depth, budget) : NOT_PLAIN;
+  if (prototype === Object.prototype || prototype === null) return copiedFields(value, depth, walk);
+  if (prototype === Array.prototype) return copiedItems(value, depth, walk);
+  return walk.isOnlyPlain ? NOT_PLAIN : copiedInstance(value, depth, walk);
+}
+
+function leaf(walk: Walk, annotation: string, value: unknown, stored: string | null): unknown {
+  walk.rich = { key: "", annotation, value, count: 1 };
+  return walk.isOnlyPlain ? NOT_PLAIN : stored;
+}
+
+function copiedInstance(value: object, depth: number, walk: Walk): unknown {
+  if (value instanceof EncodedInstance || findType(value) !== undefined) return NOT_PLAIN;
+  walk.hasInstance = true;
+  const name = decodedClass(value);
+  if (name === "Object") return copiedFields(value, depth, walk);
+  if (name === "Array") return copiedItems(value, depth, walk);
+  if (name === "Date" && Object.keys(value).length === 0) {
+    const date = new Date((value as Date).getTime());
+    return leaf(walk, '["Date"]', date, date.toISOString());
   }
-  if (prototype !== Object.prototype && prototype !== null) return NOT_PLAIN;
-  const copy: Record<string, unknown> = {};
-  for (const key of Object.keys(value)) {
-    if (key === "__proto__") return NOT_PLAIN;
-    budget.left -= key.length;
-    const part = copied((value as Record<string, unknown>)[key], depth + 1, budget);
+  if (name === null || !isBytes(value, name)) return NOT_PLAIN;
+  walk.left -= value.byteLength;
+  if (walk.left < 0) return NOT_PLAIN;
+  const text = textOfBytes(value, name);
+  return leaf(walk, '[["custom","bytes"]]', bytesOfText(text), text);
+}
+
+function copiedFields(value: object, depth: number, walk: Walk): unknown {
+  const copy: Container = {};
+  let parts: RichPart[] | null = null;
+  // V8 reads the fields in this form of loop without looking them up.
+  for (const key in value) {
+    if (!Object.prototype.hasOwnProperty.call(value, key)) continue;
+    walk.left -= key.length;
+    const part = copied((value as Container)[key], depth + 1, walk);
     if (part === NOT_PLAIN) return NOT_PLAIN;
-    setField(copy, key, part);
+    if (Object.hasOwn(Object.prototype, key) || key === "prototype") {
+      if (key === "__proto__") return NOT_PLAIN;
+      walk.hasPrototypeKey ||= key === "constructor" || key === "prototype";
+      setField(copy, key, part);
+    } else copy[key] = part;
+    if (walk.rich === null) continue;
+    // The key is written again in the path of each leaf.
+    walk.left -= key.length * walk.rich.count;
+    walk.rich.key = key;
+    (parts ??= []).push(walk.rich);
+    walk.rich = null;
   }
+  if (parts !== null) walk.rich = containerOf(parts);
   return copy;
 }
 
-/** Sets a field. If Object.prototype has the key too and is frozen or has a setter, plain assignment would throw or set nothing. */
-export function setField(copy: Record<string, unknown>, key: string, value: unknown): void {
-  if (key in copy) {
-    const property = { value, enumerable: true, writable: true, configurable: true };
-    Object.defineProperty(copy, key, property);
-  } else copy[key] = value;
-}
-
-function copiedArray(value: readonly unknown[], depth: number, budget: Budget): unknown {
+function copiedItems(value: object, depth: number, walk: Walk): unknown {
   // Fewer keys mean holes, more mean extra properties. A hole together with an extra property is caught below.
-  if (Object.keys(value).length !== value.length) return NOT_PLAIN;
+  if (!Array.isArray(value) || Object.keys(value).length !== value.length) return NOT_PLAIN;
   const copy: unknown[] = [];
+  let parts: RichPart[] | null = null;
   for (let at = 0; at < value.length; at += 1) {
-    const part = copied(value[at], depth + 1, budget);
+    const part = copied(value[at], depth + 1, walk);
     if (part === NOT_PLAIN) return NOT_PLAIN;
     copy.push(part);
+    if (walk.rich === null) continue;
+    if (!Object.hasOwn(value, at)) return NOT_PLAIN;
+    walk.rich.key = at;
+    (parts ??= []).push(walk.rich);
+    walk.rich = null;
   }
+  if (parts !== null) walk.rich = containerOf(parts);
   return copy;
+}
+
+function containerOf(parts: RichPart[]): RichPart {
+  let count = 0;
+  for (const part of parts) count += part.count;
+  if (parts.length > 1) parts.sort((one, other) => rankOf(one) - rankOf(other));
+  return { key: "", annotation: parts, value: null, count };
+}
+
+/** Keys below this are array indexes, which an object lists first and in ascending order. */
+const INDEX_END = 2 ** 32 - 1;
+const WHOLE_NUMBER = /^(?:0|[1-9]\d*)$/;
+
+/** superjson collects a container's annotations in an object, by path. So leaves at indexes come first, then containers at indexes. */
+function rankOf({ key, annotation }: RichPart): number {
+  const index = typeof key === "number" || WHOLE_NUMBER.test(key) ? Number(key) : INDEX_END;
+  if (index >= INDEX_END) return 2 * INDEX_END;
+  return typeof annotation === "string" ? index : INDEX_END + index;
+}
+
+const ESCAPED_IN_PATHS = /[\\.]/g;
+
+/** Replaces the stored forms in a copy with the decoded leaves. Returns their annotations as fields of JSON, each after a comma. */
+function restoreLeaves(container: Container, parts: readonly RichPart[], prefix: string): string {
+  let text = "";
+  for (const { key, annotation, value } of parts) {
+    const name =
+      typeof key === "number"
+        ? key
+        : JSON.stringify(key.replace(ESCAPED_IN_PATHS, "\\$&")).slice(1, -1);
+    if (typeof annotation === "string") {
+      container[key] = value;
+      text += `,"${prefix}${name}":${annotation}`;
+    } else text += restoreLeaves(container[key] as Container, annotation, `${prefix}${name}.`);
+  }
+  return text;
 }

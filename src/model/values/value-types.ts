@@ -54,7 +54,7 @@ export const valueTypes: Map<string, ValueType> = (holder[TYPES_KEY] ??= new Map
 export function findType(value: object): ValueType | undefined {
   if (valueTypes.size === 0) return undefined;
   const prototype: unknown = Object.getPrototypeOf(value);
-  // The fast walk does not look for types, so neither walk may find one in plain data.
+  // The fast walk does not look for types in plain data, so neither walk may find one there.
   const isPlain =
     prototype === null || prototype === Object.prototype || prototype === Array.prototype;
   if (isPlain) return undefined;

@@ -5,7 +5,7 @@ import { checkStepQueues } from "../../api/queue.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/base/names.ts";
 import { type ResolvedRetryPolicy, resolveRetryPolicy } from "../../model/retry-policy.ts";
-import { setField } from "../../model/values/payload-walk.ts";
+import { setField } from "../../model/values/payload-copy.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/duration.ts";
 import type { RunOn, StepSettings, StepWork } from "./operation.ts";
 
