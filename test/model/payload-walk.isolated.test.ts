@@ -72,7 +72,10 @@ const ordinaryKey = fc.oneof(
   fc.constantFrom("toString", "toJSON", "length", "json", "meta", "raftwork:type"),
   fc.string({ unit: "binary", maxLength: 3 }),
 );
-const date = fc.date({ noInvalidDate: true });
+const date = fc.oneof(
+  fc.date({ noInvalidDate: true }),
+  fc.date({ noInvalidDate: true, min: new Date("-000001-12-31"), max: new Date("+010000-01-02") }),
+);
 const ordinaryLeaf = fc.oneof(
   fc.constantFrom(null, true, "", "é\udc00", undefined, -0, Number.NaN, Infinity, -Infinity),
   fc.constant(undefined),
@@ -140,7 +143,6 @@ const UNUSUAL: unknown[] = [
   new DataView(new ArrayBuffer(1)),
   Symbol("x"),
 ];
-// Wrapped, because fast-check reads the constants that it is given.
 const unusualLeaf = fc.nat(UNUSUAL.length - 1).map((at) => UNUSUAL[at]);
 const anything = valuesOf(
   fc.oneof({ arbitrary: ordinaryLeaf, weight: 8 }, { arbitrary: unusualLeaf, weight: 1 }),

@@ -133,13 +133,36 @@ function copiedInstance(value: object, depth: number, walk: Walk): unknown {
   if (name === "Array") return copiedItems(value, depth, walk);
   if (name === "Date" && Object.keys(value).length === 0) {
     const date = new Date((value as Date).getTime());
-    return leaf(walk, '["Date"]', date, date.toISOString());
+    return leaf(walk, '["Date"]', date, isoTextOf(date));
   }
   if (name === null || !isBytes(value, name)) return NOT_PLAIN;
   walk.left -= value.byteLength;
   if (walk.left < 0) return NOT_PLAIN;
   const text = textOfBytes(value, name);
   return leaf(walk, '[["custom","bytes"]]', bytesOfText(text), text);
+}
+
+/** The characters of the date that is being written. */
+const isoCodes = [...Buffer.from("0000-00-00T00:00:00.000Z")];
+
+/** Returns the same as `toISOString`, in less than half its time. */
+function isoTextOf(date: Date): string {
+  const year = date.getUTCFullYear();
+  if (!(year >= 0 && year <= 9999)) return date.toISOString();
+  writeDigits(year, 0, 4);
+  writeDigits(date.getUTCMonth() + 1, 5, 7);
+  writeDigits(date.getUTCDate(), 8, 10);
+  writeDigits(date.getUTCHours(), 11, 13);
+  writeDigits(date.getUTCMinutes(), 14, 16);
+  writeDigits(date.getUTCSeconds(), 17, 19);
+  writeDigits(date.getUTCMilliseconds(), 20, 23);
+  return String.fromCharCode(...isoCodes);
+}
+
+function writeDigits(number: number, begin: number, end: number): void {
+  for (let at = end - 1, rest = number; at >= begin; at -= 1, rest = (rest / 10) | 0) {
+    isoCodes[at] = 0x30 + (rest % 10);
+  }
 }
 
 function copiedFields(value: object, depth: number, walk: Walk): unknown {
@@ -204,6 +227,7 @@ function rankOf({ key, annotation }: RichPart): number {
   return typeof annotation === "string" ? index : INDEX_END + index;
 }
 
+const WORD = /^\w*$/;
 const ESCAPED_IN_PATHS = /[\\.]/g;
 
 /** Replaces the stored forms in a copy with the decoded leaves. Returns their annotations as fields of JSON, each after a comma. */
@@ -211,7 +235,7 @@ function restoreLeaves(container: Container, parts: readonly RichPart[], prefix:
   let text = "";
   for (const { key, annotation, value } of parts) {
     const name =
-      typeof key === "number"
+      typeof key === "number" || WORD.test(key)
         ? key
         : JSON.stringify(key.replace(ESCAPED_IN_PATHS, "\\$&")).slice(1, -1);
     if (typeof annotation === "string") {
