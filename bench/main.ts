@@ -14,6 +14,7 @@ import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
 import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { measureGraphPage } from "./graph-page.ts";
+import { measureGrowingVariable } from "./growing-variable.ts";
 import { runHistory } from "./history.ts";
 import { measureLargeValues, measureRecords } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
@@ -39,6 +40,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --workload W5 --nodes 3 [--kills 50]        failover
   --workload W7 --nodes 3 [--disturbed-by none|busy|stops|quota]
   --history 10000                             a run with that many steps
+  --growing 1000                              a variable that grows by 2 KB for that many turns
   --sleepers 100000                           that many sleeping runs
   --runs 100000                               listing that many runs
   --old-store 30000 [--keep FOLDER]           reads and writes of a node with that many realistic runs;
@@ -81,6 +83,7 @@ const { values, positionals } = parseArgs({
   options: {
     workload: { type: "string" },
     history: { type: "string" },
+    growing: { type: "string" },
     sleepers: { type: "string" },
     runs: { type: "string" },
     "old-store": { type: "string" },
@@ -166,6 +169,7 @@ type Benchmark = (tree?: string) => Promise<Figure[]>;
 /** Benchmarks that are selected by their own option, whose value is their size. */
 const SIZED = [
   { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
+  { option: "growing", min: 1, measure: measureGrowingVariable },
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
   { option: "runs", min: 1000, measure: measureListing },
   {
