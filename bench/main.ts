@@ -16,6 +16,7 @@ import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { measureGraphPage } from "./graph-page.ts";
 import { measureGrowingVariable } from "./growing-variable.ts";
 import { runHistory } from "./history.ts";
+import { measureLargeBurst } from "./large-burst.ts";
 import { measureLargeValues, measureRecords } from "./large-values.ts";
 import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
@@ -53,6 +54,8 @@ Benchmarks (default: --workload W1 --nodes 1):
   --burst 500000                              that many sleeping runs that fall due together
   --schedules 1000                            creating and listing that many schedules
   --large-values 8                            steps that return that many MB, on three nodes
+  --large-burst 8 [--postgres URL]            100 values of that many MiB at once, on three nodes
+      [--of results|inputs|signals|catch-up]
   --opening 10000                             opening a node with that many runs
   --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
@@ -97,6 +100,8 @@ const { values, positionals } = parseArgs({
     burst: { type: "string" },
     schedules: { type: "string" },
     "large-values": { type: "string" },
+    "large-burst": { type: "string" },
+    of: { type: "string", default: "results" },
     opening: { type: "string" },
     loading: { type: "string" },
     page: { type: "string" },
@@ -193,6 +198,7 @@ const SIZED = [
   { option: "burst", min: 100, measure: measureBurst },
   { option: "schedules", min: 1, measure: measureSchedules },
   { option: "large-values", min: 1, measure: measureLargeValues },
+  { option: "large-burst", min: 1, measure: (size: number) => measureLargeBurst(size, values) },
   { option: "opening", min: 1, measure: measureOpening },
   { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
