@@ -12,6 +12,7 @@ import {
   DatabaseUnavailableError,
   RuntimeClosedError,
 } from "../errors/index.ts";
+import { OUTSIDE_SHARE } from "../model/base/limits.ts";
 import { decodeMachineRecord } from "../model/run-record.ts";
 import type {
   AppliedPosition,
@@ -31,7 +32,7 @@ import { NO_BYTES } from "../raft/types.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { LogClock, type ReportedClock } from "../replica/log-clock.ts";
 import { FLUSH_SECONDS } from "../replica/log-host.ts";
-import { type Limits, OUTSIDE_SHARE } from "../replica/options.ts";
+import type { Limits } from "../replica/options.ts";
 import { ProposalQueue } from "../replica/proposal-queue.ts";
 import { invariant } from "../util/assert.ts";
 import { Distribution } from "../util/distribution.ts";

@@ -3,7 +3,7 @@ import { invariant } from "../util/assert.ts";
 import { payloadBytes } from "./entry-size.ts";
 import type { Peer } from "./peer.ts";
 import type { Progress } from "./progress.ts";
-import { NO_ENTRIES, type PeerId } from "./types.ts";
+import { NO_BYTES, NO_ENTRIES, type PeerId } from "./types.ts";
 
 /** Sends entries, or an empty message with the commit index, unless the peer is paused. */
 export function sendAppend(peer: Peer, to: PeerId): void {
@@ -35,8 +35,18 @@ export function maybeSendAppend(
   if (entries === "unavailable") return false;
   if (entries.length === 0 && !options.sendIfEmpty) return false;
   const commit = peer.log.committed;
-  peer.send({ type: "append", to, index, logTerm, entries, commit });
-  progress.sentEntries(entries.length, payloadBytes(entries));
+  const bytes = payloadBytes(entries);
+  const { largeEntryBytes, electionTicks, electionTicksMax } = peer.config;
+  // A probe is repeated for each heartbeat response, so a large entry follows only when the peer has accepted one.
+  const isWithheld = bytes > largeEntryBytes && progress.state === "probe";
+  if (bytes > largeEntryBytes && !isWithheld) {
+    // No heartbeat arrives while the entry travels. This one raises the peer's election timeout beforehand.
+    const ticks = Math.ceil(bytes / largeEntryBytes) * electionTicks;
+    sendHeartbeat(peer, to, NO_BYTES, Math.min(ticks, electionTicksMax));
+  }
+  const sent = isWithheld ? NO_ENTRIES : entries;
+  peer.send({ type: "append", to, index, logTerm, entries: sent, commit });
+  progress.sentEntries(entries.length, bytes);
   progress.sentCommit(commit);
   return true;
 }
@@ -52,7 +62,7 @@ export function broadcastAppend(peer: Peer): void {
 export function broadcastHeartbeat(peer: Peer): void {
   const context = peer.reads.heartbeatContext();
   for (const id of peer.tracker.ids) {
-    if (id !== peer.id) sendHeartbeat(peer, id, context);
+    if (id !== peer.id) sendHeartbeat(peer, id, context, peer.roundTicks);
   }
 }
 
@@ -61,12 +71,12 @@ export function sendTimeoutNow(peer: Peer, to: PeerId): void {
   peer.send({ type: "timeoutNow", to });
 }
 
-function sendHeartbeat(peer: Peer, to: PeerId, context: Uint8Array): void {
+function sendHeartbeat(peer: Peer, to: PeerId, context: Uint8Array, waitTicks: number): void {
   const progress = peer.tracker.get(to);
   invariant(progress !== undefined, () => `heartbeat to ${to}, which is not a member`);
   // Never beyond `match`: after that index the peer's log may hold other entries.
   const commit = Math.min(progress.match, peer.log.committed);
-  peer.send({ type: "heartbeat", to, commit, context, waitTicks: peer.roundTicks });
+  peer.send({ type: "heartbeat", to, commit, context, waitTicks });
   progress.sentCommit(commit);
 }
 

@@ -160,8 +160,8 @@ export interface Message {
   /** With `hostSilent`: only the host's disk has stalled. */
   readonly isDiskOnly: boolean;
   /**
-   * heartbeat: ticks that a majority took to acknowledge this leader's newest round. heartbeatResponse: ticks after the heartbeat for
-   * which the sender supports this leader without further messages. 0: not reported.
+   * heartbeat: ticks that a majority took to acknowledge this leader's newest round, or that a large entry may take to arrive.
+   * heartbeatResponse: ticks after the heartbeat for which the sender supports this leader without further messages. 0: not reported.
    */
   readonly waitTicks: number;
   /** Opaque to the receiver, sent back in the response. */

@@ -125,6 +125,7 @@ function supersedes(later: Message, earlier: Message): boolean {
     case "appendResponse":
       return !earlier.reject && !later.reject && later.index >= earlier.index;
     case "heartbeat":
+      if (later.waitTicks < earlier.waitTicks) return false;
       return later.commit >= earlier.commit && coversContext(later, earlier);
     case "heartbeatResponse":
       return coversContext(later, earlier);

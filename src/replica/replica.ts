@@ -9,6 +9,7 @@
  * sink in index order, each once. A command is appended only in the term in which it was proposed.
  */
 
+import { LARGE_ENTRY_BYTES, OUTSIDE_SHARE } from "../model/base/limits.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -39,13 +40,15 @@ import { AppliedState, Deliveries } from "./applied-state.ts";
 import { ConfHistory, isAlone } from "./conf-history.ts";
 import type { ReplicaFigures } from "./host-figures.ts";
 import { LogClock } from "./log-clock.ts";
-import { OUTSIDE_SHARE } from "./options.ts";
 import { ProposalQueue } from "./proposal-queue.ts";
 import { ReadWaiters } from "./read-waiters.ts";
 import { Outbox, type ReplicaOptions } from "./replica-host.ts";
 import { Saves } from "./saves.ts";
 import { type ChunkSource, Snapshots } from "./snapshots.ts";
 import { type FlushWork, flushOf, StorageWork } from "./storage-work.ts";
+
+/** Bytes of entries in flight to one peer. Half of the transport's queue, which drops what it cannot hold. */
+const PEER_WINDOW_BYTES = 16 * 1024 * 1024;
 
 /** One group on one node. */
 export class Replica implements ReplicatedLog {
@@ -442,6 +445,8 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
     applied: store.appliedIndex,
     asyncStorageWrites: true,
     maxSizePerMessage: limits.entryBytesMax,
+    maxInflightBytes: Math.max(PEER_WINDOW_BYTES, limits.entryBytesMax),
+    largeEntryBytes: LARGE_ENTRY_BYTES,
     maxCommittedSizePerReady: limits.windowBytes,
     checkQuorum: true,
     preVote: true,

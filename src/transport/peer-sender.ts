@@ -5,6 +5,7 @@
  * other messages wait in the queue, which is bounded and sends votes first.
  */
 
+import { LARGE_ENTRY_BYTES } from "../model/base/limits.ts";
 import type { MessageType } from "../raft/types.ts";
 import type { Opener } from "./acceptor.ts";
 import { isOtherBootId } from "./boot-id.ts";
@@ -198,7 +199,9 @@ export class PeerQueue {
       if (this.#urgent.length > this.#urgentMax) this.#dropSuperseded();
       return true;
     }
-    if (this.#bytes + bytes > this.#bytesMax && this.#bytes > 0) return false;
+    // A large entry may exceed the limit: it would otherwise fit only into an empty queue, and never behind its announcement.
+    if (this.#bytes + Math.min(bytes, LARGE_ENTRY_BYTES) > this.#bytesMax && this.#bytes > 0)
+      return false;
     this.#normal.push({ item, bytes });
     this.#bytes += bytes;
     return true;
@@ -211,7 +214,9 @@ export class PeerQueue {
     for (const queue of [this.#urgent, this.#normal]) {
       let count = 0;
       for (const queued of queue) {
-        if (taken.length > 0 && bytes + queued.bytes > bytesMax) break;
+        // A frame is read when all of it has arrived, so no message shares one with a large entry behind it.
+        const isApart = bytes + queued.bytes > bytesMax || queued.bytes > LARGE_ENTRY_BYTES;
+        if (taken.length > 0 && isApart) break;
         bytes += queued.bytes;
         taken.push(queued.item);
         count += 1;

@@ -10,6 +10,7 @@ import type { Message, PeerId } from "../../src/raft/types.ts";
 import {
   feed,
   makeLeader,
+  makePeer,
   type PeerInit,
   persist,
   propose,
@@ -175,5 +176,38 @@ describe("flow control", () => {
     expect(propose(peer, "x")).toBe("dropped");
     peer.becomeFollower(2, 0);
     expect(peer.uncommittedBytes).toBe(0);
+  });
+});
+
+describe("a large entry", () => {
+  const LIMITS = { largeEntryBytes: 100, electionTicks: 10, electionTicksMax: 128 };
+  const LARGE = "x".repeat(250);
+
+  test("is sent once to a probed peer, however many heartbeats it answers first", () => {
+    const peer = leaderOfTwo({ ...LIMITS, maxSizePerMessage: 100 });
+    const { term } = peer;
+    feed(peer, { type: "appendResponse", from: 2, term, index: 1 });
+    feed(peer, { type: "unreachable", from: 2 });
+    propose(peer, LARGE);
+    for (let round = 0; round < 5; round += 1)
+      feed(peer, { type: "heartbeatResponse", from: 2, term });
+    const probes = appends(peer);
+    for (const { index } of probes) feed(peer, { type: "appendResponse", from: 2, term, index });
+    const sent = [...probes, ...appends(peer)].flatMap(({ entries }) => entries);
+    expect(sent.map(({ index }) => index)).toEqual([2]);
+  });
+
+  test.each([
+    { data: LARGE, campaigns: false },
+    { data: "small", campaigns: true },
+  ])("has a follower wait while it travels: $campaigns", ({ data, campaigns }) => {
+    const leader = leaderOfTwo(LIMITS);
+    feed(leader, { type: "appendResponse", from: 2, term: leader.term, index: 1 });
+    const { peer: follower } = makePeer({ id: 2, voters: [1, 2], terms: [1], ...LIMITS });
+    propose(leader, data);
+    for (const message of takeMessages(leader))
+      if (message.entries.length === 0) feed(follower, message);
+    ticks(follower, 60);
+    expect(follower.role !== "follower").toBe(campaigns);
   });
 });

@@ -22,6 +22,12 @@ export const FORK_EVENTS_MAX = 10_000;
 /** Maximum size of a command, excluding its payloads. */
 export const COMMAND_EXTRA_BYTES: number = 64 * 1024;
 
+/** Size above which an entry delays the heartbeats behind it. Only a raised `payloadBytesMax` allows such entries. */
+export const LARGE_ENTRY_BYTES: number = 1280 * 1024;
+
+/** Share of the in-flight bytes that outside proposals may use; the rest is reserved for the engine. */
+export const OUTSIDE_SHARE = 0.75;
+
 /** Limits of a run's history; 0 for no limit. */
 export interface HistoryLimits {
   readonly historyEventsMax: number;

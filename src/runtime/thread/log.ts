@@ -7,6 +7,7 @@
  * notified of; proposals count as in flight here until their outcome arrives.
  */
 
+import { OUTSIDE_SHARE } from "../../model/base/limits.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -20,7 +21,6 @@ import type {
 import type { StateReader } from "../../model/state/state-reader.ts";
 import { COMMAND_OVERHEAD_BYTES } from "../../model/wire/batch.ts";
 import { EARLY_COMMANDS_MIN, earlyCommands } from "../../replica/flush-batches.ts";
-import { OUTSIDE_SHARE } from "../../replica/options.ts";
 import { statePrefix } from "../../storage/base/keys.ts";
 import { CheckedStore, type RowCipher } from "../../storage/table/checked-store.ts";
 import type { KeyValueStore } from "../../storage/table/key-value-store.ts";
