@@ -106,7 +106,7 @@ export function undoableOutcome(
     const refused = failureOf(new StepFailedError({ stepName, attempts, cause }));
     const bare = { seen: before.version, refused };
     const whole = { ...bare, data: (returned as ReturnedNode | undefined)?.data };
-    return sizeOf(whole) <= limitBytes ? whole : bare;
+    return sizeOf(whole, limitBytes) <= limitBytes ? whole : bare;
   }
 }
 

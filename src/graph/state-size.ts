@@ -6,10 +6,10 @@ import { isPlain } from "./graph-state.ts";
 const NAMED_KEYS = 3;
 const OMITTED_KEYS_MAX = 20;
 
-/** Returns the encoded size in bytes; Infinity for what is not a value. */
-export function sizeOf(value: unknown): number {
+/** Returns the encoded size in bytes; Infinity for what is not a value, or exceeds the limit. */
+export function sizeOf(value: unknown, limitBytes: number = Infinity): number {
   try {
-    return encodePayload(value, { field: "state", limitBytes: Infinity }).length;
+    return encodePayload(value, { field: "state", limitBytes }).length;
   } catch {
     return Infinity;
   }

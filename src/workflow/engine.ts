@@ -36,6 +36,7 @@ import {
   type TurnWork,
 } from "./execution/executor.ts";
 import type { RunMetadata } from "./execution/function-execution.ts";
+import { REFUSAL_PREFIX } from "./execution/patches.ts";
 import { watchRejections } from "./execution/rejection-watch.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
 import { tracedLogger, traceFields } from "./execution/tracing.ts";
@@ -429,9 +430,9 @@ export class WorkflowEngine implements ExecutorOwner {
   decidePatch({ run, consumedThrough }: RunExecutor, key: string): boolean | null {
     const slot = this.#slots.get(run);
     if (slot === undefined || this.#dispatcher.term === null) return null;
-    return consumedThrough < slot.progress.maybeDispatchedThrough
-      ? null
-      : !isInOldBranch(slot, key);
+    // An earlier leader that accepted a value which is too large here has left events or rows, unless nothing depends on its answer.
+    const isPast = consumedThrough < slot.progress.maybeDispatchedThrough;
+    return isPast && !key.startsWith(REFUSAL_PREFIX) ? null : !isInOldBranch(slot, key);
   }
 
   reordered(executor: RunExecutor, marker: string, name: string): void {

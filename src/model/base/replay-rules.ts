@@ -93,6 +93,8 @@ const RULE_VERSIONS = {
   recordsDueVerdicts: 4,
   /** A run that continues as new undoes its open sagas first, as a run that returns does. Their effects would stand. */
   undoesSagasOnContinue: 4,
+  /** The leader records that a value is too large for `continueAsNew` or a start. Another `payloadBytesMax` would block the run. */
+  recordsSizeRefusals: 4,
   /** A retried dead letter keeps the idempotency key of any attempt without an answer, and takes over the children that have completed. */
   keepsRetriedWork: 4,
 } as const;

@@ -23,7 +23,18 @@ import type { Operation, OperationOptions } from "./operation.ts";
 const PREFIX = "patch:";
 
 /** The value of a record. An object means true. `next` is empty if no operation followed; `isSync` is set by `ctx.isPatched`. */
-export type Answer = boolean | { readonly next: string; readonly isSync?: true };
+export type Answer =
+  | boolean
+  | { readonly next: string; readonly isSync?: true; readonly refusal?: SizeRefusal };
+
+/** The sizes of a PayloadTooLargeError. */
+export interface SizeRefusal {
+  readonly limitBytes: number;
+  readonly actualBytes: number;
+}
+
+/** Start of the keys of the markers that record a value as too large. */
+export const REFUSAL_PREFIX = "patch:raftwork-too-large-";
 
 const SYNC_TRUE = { next: "", isSync: true } as const;
 
@@ -45,6 +56,8 @@ export class Patches {
   readonly unrecorded: Set<Operation> = new Set();
   /** Key of the operation that the function created last, apart from markers. */
   #lastKey: string | null = null;
+  /** Number of calls of `refusal`. */
+  #judgedCount = 0;
 
   constructor(executor: RunExecutor, owner: ExecutorOwner) {
     this.#executor = executor;
@@ -73,6 +86,18 @@ export class Patches {
     this.#answers.set(key, answer);
     if (answer !== false) this.#order.passes("asked", isSync(answer) ? null : key);
     return answer !== false;
+  }
+
+  /**
+   * Returns the leader's refusal of the next value that must be judged at once, or null if it fits. `own` is this node's. Only a refusal is
+   * recorded, as a marker that is true.
+   */
+  refusal(own: SizeRefusal | null): SizeRefusal | null {
+    const key = `${REFUSAL_PREFIX}${this.#judgedCount++}`;
+    const yes = own !== null && { ...SYNC_TRUE, refusal: own };
+    const answer = this.#recordAhead(key) ?? (yes && this.#decideRefusal(key, yes));
+    this.#answers.set(key, answer);
+    return refusalIn(answer);
   }
 
   /** `ctx.patched`. */
@@ -129,7 +154,8 @@ export class Patches {
     const isGuess = this.guesses.delete(key);
     const isPatched = this.#answer(key, answer) !== false;
     if (!executor.call.rules.answersMarkersFirst && !isGuess && !isSync(answer)) return null;
-    if (isPatched !== (answer !== false)) {
+    const hasOtherLimit = given && refusalIn(given)?.limitBytes !== refusalIn(answer)?.limitBytes;
+    if (isPatched !== (answer !== false) || hasOtherLimit === true) {
       this.#owner.answeredWrongly?.(executor);
       return key;
     }
@@ -161,6 +187,17 @@ export class Patches {
     if (this.#owner.isPatchedAtEnd !== undefined) return this.#owner.isPatchedAtEnd() && SYNC_TRUE;
     this.guesses.add(key);
     return SYNC_TRUE;
+  }
+
+  /** Answers for a value that has no record, and is too large on this node. */
+  #decideRefusal(key: string, yes: Answer): Answer {
+    const decided = this.#decide(key);
+    if (decided === true) this.#record(key, key.slice(PREFIX.length), () => yes);
+    if (decided !== null) return decided && yes;
+    const isAtEnd = this.#executor.findAhead(() => true) === undefined;
+    if (!isAtEnd || this.#owner.isPatchedAtEnd !== undefined) return false;
+    this.guesses.add(key);
+    return yes;
   }
 
   /** Called before an event is consumed. Returns false, and has the run replayed, if a guess has no record that confirms it. */
@@ -253,6 +290,10 @@ export class Patches {
 
 function isSync(answer: Answer): boolean {
   return typeof answer === "object" && answer.isSync === true;
+}
+
+function refusalIn(answer: Answer): SizeRefusal | null {
+  return typeof answer === "object" ? (answer.refusal ?? null) : null;
 }
 
 /** Decodes the record of a marker. */

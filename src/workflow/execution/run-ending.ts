@@ -8,6 +8,7 @@ import {
   CancelledError,
   ContextMisuseError,
   type HistoryLimitError,
+  PayloadTooLargeError,
   SagaFailedError,
   WorkflowContinuedError,
 } from "../../errors/index.ts";
@@ -25,7 +26,7 @@ import type {
   Update,
 } from "../../model/commands/command.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
-import { encodeChecked } from "../../model/values/payload-codec.ts";
+import { encodeChecked, type PayloadOptions } from "../../model/values/payload-codec.ts";
 import { InvariantError } from "../../util/assert.ts";
 import { notedForAgents } from "./context/agent-support.ts";
 import { checkBoolean } from "./context/scope-operations.ts";
@@ -33,6 +34,7 @@ import { deliverMessage } from "./context/waits.ts";
 import { sourcesOf } from "./error-sources.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
+import type { SizeRefusal } from "./patches.ts";
 import { hasListener, suppressUnhandled } from "./promise-listeners.ts";
 import { handlersAround, type Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
@@ -294,7 +296,7 @@ export class Continuation {
       // The input is encoded after the last handler, which may add to it. Check it here, where an error still reaches the caller.
       const limitBytes = settings.payloadBytesMax - call.storedBytes;
       const field = call.storedBytes > 0 ? `${INPUT}, beside attributes and memo` : INPUT;
-      if (typeof next.input !== "function") encodeChecked(next.input, { field, limitBytes });
+      if (typeof next.input !== "function") this.#checkInput(next.input, { field, limitBytes });
       this.#next = next;
       this.#calls = signals.running;
       this.#abandonedWaits = new Set(
@@ -302,6 +304,25 @@ export class Continuation {
       );
     }
     return notedForAgents(this.#executor, new WorkflowContinuedError(run));
+  }
+
+  /** Throws if the input cannot be stored. The leader's limit decides, because limits differ between nodes and restarts. */
+  #checkInput(input: unknown, options: PayloadOptions): void {
+    const { field } = options;
+    if (!this.#executor.call.rules.recordsSizeRefusals) return void encodeChecked(input, options);
+    let own: SizeRefusal | null = null;
+    let isChecked = false;
+    try {
+      encodeChecked(input, options);
+      isChecked = true;
+    } catch (error) {
+      if (isInstance(error, PayloadTooLargeError))
+        own = { limitBytes: error.limitBytes, actualBytes: error.actualBytes };
+    }
+    const refusal = this.#executor.patches.refusal(own);
+    if (refusal !== null) throw new PayloadTooLargeError({ field, ...refusal });
+    // A part that no node can store may lie beyond the limit of one and within that of another.
+    if (!isChecked) encodeChecked(input, { field, limitBytes: Infinity });
   }
 
   /**

@@ -16,6 +16,7 @@ import { failureOf, isInstance } from "../../model/failure.ts";
 import { encodePayload } from "../../model/values/payload-codec.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import type { AttributesWork, Operation, SendWork } from "../execution/operation.ts";
+import { REFUSAL_PREFIX } from "../execution/patches.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -74,7 +75,7 @@ abstract class SimpleTask implements Task {
  * point. Also true if such code may have started a compensation here without a record.
  */
 export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
-  if (executor?.fork?.staysUnpatched(marker) === true) return true;
+  if (executor?.fork?.staysUnpatched(marker) && !marker.startsWith(REFUSAL_PREFIX)) return true;
   if (executor?.openSagas?.size && !executor.call.rules.recordsCompensationStarts) {
     const seq = executor.consumedThrough;
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;

@@ -366,7 +366,9 @@ function startWork(
   if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
   const { payloadBytesMax: limitBytes } = executor.settings;
   const inherited = executor.call.metadata;
-  const choices = startChoices(options, limitBytes, inherited?.own);
+  // The leader checks their size together with the input.
+  const ownBytesMax = executor.call.rules.recordsSizeRefusals ? Infinity : limitBytes;
+  const choices = startChoices(options, ownBytesMax, inherited?.own);
   const encoded = encodedNow(input, { field: "input", limitBytes });
   const signal = signalNow(options.signal, { field, limitBytes });
   const prepare = async ({ run, key, owner, knownLevel }: SendOrigin): Promise<RunStart> => {
