@@ -73,7 +73,7 @@ export class PayloadTooLargeError extends RaftworkError {
 
   constructor(size: { field: string; limitBytes: number; actualBytes: number }) {
     super(
-      `Expected ${size.field} to encode to at most ${size.limitBytes} bytes (payloadBytesMax), got ${size.actualBytes}. Store the value elsewhere and pass a reference, or raise that option on every node`,
+      `Expected ${size.field} to encode to at most ${size.limitBytes} bytes (payloadBytesMax), got ${size.actualBytes}. Store the value elsewhere and pass a reference, or raise that option on every node; write for example WorkflowRuntime.open({ payloadBytesMax: "8MiB" }), up to 64 MiB`,
     );
     this.field = size.field;
     this.limitBytes = size.limitBytes;

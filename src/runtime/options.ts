@@ -10,6 +10,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import {
   COMMAND_EXTRA_BYTES,
   HISTORY_LIMITS,
+  PAYLOAD_BYTES_MAX,
   RETENTION,
   type Retention,
 } from "../model/base/limits.ts";
@@ -167,13 +168,21 @@ export interface RuntimeOptions {
   labels?: readonly string[] | undefined;
   /** How long ended runs are retained. Their workflow ids stay taken until they are deleted. */
   retention?: RetentionOptions | undefined;
-  /** Maximum encoded size of one value, 1 KiB to 64 MiB. @defaultValue 1 MiB */
+  /**
+   * Maximum encoded size of one value, 1 KiB to 64 MiB. Set the same on every node. A change can block a run that a release before 0.5.0
+   * has started, if it changes whether the input of `continueAsNew`, a graph's state or a child's memo fitted.
+   * @defaultValue 1 MiB
+   */
   payloadBytesMax?: ByteSize | undefined;
   /** Maximum number of events in one run's history; 0 for no limit. A run that needs more fails. @defaultValue 50,000 */
   historyEventsMax?: number | undefined;
   /** Maximum size of one run's history in bytes; 0 for no limit. @defaultValue 50 MiB */
   historyBytesMax?: ByteSize | undefined;
-  /** Maximum bytes of calls and results in flight to the log. Further calls are rejected (`ERR_OVERLOADED`). @defaultValue 64 MiB */
+  /**
+   * Maximum bytes of calls and results in flight to the log. Further calls are rejected (`ERR_OVERLOADED`), but large values leave
+   * capacity for calls below 256 KiB.
+   * @defaultValue 64 MiB, or four times `payloadBytesMax` if that is more
+   */
   inFlightBytesMax?: ByteSize | undefined;
   /** How long a call may wait for a leader and a commit, at most 5 min. @defaultValue 10 s */
   callTimeout?: Duration | undefined;
@@ -288,6 +297,7 @@ const KEYS = {
 };
 /** Maximum size of a frame between nodes, unless `payloadBytesMax` needs more. */
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
+const HISTORY_VALUES_MIN = 10;
 const TURN_TIMEOUT_MIN_MS = 10;
 const LOG_METHODS = ["debug", "info", "warn", "error", "child"] as const;
 
@@ -309,6 +319,9 @@ export function checkOptions(
   const dataDir = isDiskless ? "" : checkDataDir(written.dataDir, environment, warnings);
   const input = externalLog ? written : withStoredNodeId(written, dataDir, environment, warnings);
   const logFormat = checkLogFormat(input, environment);
+  const execution = checkExecution(input, environment["NODE_ENV"] === "production");
+  const limits = checkSizes(input);
+  warnings.push(...smallHistoryWarnings(limits, execution.historyLimits));
   return {
     nodeId: input.nodeId ?? "node-1",
     dataDir,
@@ -318,9 +331,9 @@ export function checkOptions(
     logFormat,
     workflows: checkArray("workflows", input.workflows),
     ...checkLoggers(input, logFormat, environment["NODE_ENV"] === "production"),
-    execution: checkExecution(input, environment["NODE_ENV"] === "production"),
+    execution,
     retention: checkRetention(input.retention),
-    limits: checkSizes(input),
+    limits,
     turnTimeoutMs: checkTurnTimeout(input.turnTimeout ?? "10s"),
     onStuckTurn: oneOf("onStuckTurn", input.onStuckTurn, ["report", "exit"]),
     isSilent: input.logLevel === "silent",
@@ -416,6 +429,19 @@ export function checkSizes(options: RuntimeOptions): ReplicaLimits {
   const largest = payloadBytesMax + 2 * COMMAND_EXTRA_BYTES;
   const frameBytesMax = Math.max(FRAME_BYTES_MAX, largest);
   return withinRanges({ payloadBytesMax, inFlightBytesMax, frameBytesMax });
+}
+
+/** Warns if a raised limit of a value lets a few of them fill a history. */
+function smallHistoryWarnings(
+  { payloadBytesMax = PAYLOAD_BYTES_MAX }: ReplicaLimits,
+  { historyBytesMax }: { readonly historyBytesMax: number },
+): string[] {
+  const neededBytes = HISTORY_VALUES_MIN * payloadBytesMax;
+  const isRaised = payloadBytesMax > PAYLOAD_BYTES_MAX;
+  if (!isRaised || historyBytesMax === 0 || historyBytesMax >= neededBytes) return [];
+  return [
+    `historyBytesMax (${historyBytesMax}) holds fewer than ${HISTORY_VALUES_MIN} values of payloadBytesMax (${payloadBytesMax}), and a run whose history is full fails; raise it to ${neededBytes} or more`,
+  ];
 }
 
 /** The replica checks the limits again; checking here fails before the data directory is created. */

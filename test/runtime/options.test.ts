@@ -351,3 +351,19 @@ describe("of a definition", () => {
     await within(world, runtime.close());
   });
 });
+
+test.each([
+  { options: {}, warnings: 0 },
+  { options: { historyBytesMax: "1MiB" }, warnings: 0 },
+  { options: { payloadBytesMax: "5MiB" }, warnings: 0 },
+  { options: { payloadBytesMax: "8MiB" }, warnings: 1 },
+  { options: { payloadBytesMax: "8MiB", historyBytesMax: "80MiB" }, warnings: 0 },
+  { options: { payloadBytesMax: "8MiB", historyBytesMax: 0 }, warnings: 0 },
+] as const)(
+  "a history must hold ten values of a raised limit: $options",
+  ({ options, warnings }) => {
+    expect(checkOptions({ dataDir: "/nowhere", ...options }, {}).warnings).toEqual(
+      Array.from({ length: warnings }, () => expect.stringContaining("fewer than 10 values")),
+    );
+  },
+);

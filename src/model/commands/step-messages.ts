@@ -65,6 +65,8 @@ export interface AssignmentsAnswer {
   readonly concurrency: number | null;
   /** The worker is closing and accepts no new steps. */
   readonly isDraining: boolean;
+  /** The worker's option; absent from older versions. */
+  readonly payloadBytesMax?: number | undefined;
 }
 
 /** Why an attempt did not start. The worker that reports this will not start it later. */
@@ -153,7 +155,9 @@ export function decodeStepAssignments(encoded: Uint8Array): StepAssignments {
 /** Encodes a response to assignments. */
 export function encodeAssignmentsAnswer(answer: AssignmentsAnswer): Uint8Array {
   const wire = { ...answer, labels: [...answer.labels], isDraining: answer.isDraining || null };
-  return raftwork.StepAssignmentsAnswer.encode(wire).finish();
+  return raftwork.StepAssignmentsAnswer.encode(
+    wire as raftwork.StepAssignmentsAnswer.$Properties,
+  ).finish();
 }
 
 /** Decodes a response to assignments. @throws {MalformedBytesError} */
@@ -170,6 +174,7 @@ export function decodeAssignmentsAnswer(encoded: Uint8Array): AssignmentsAnswer 
         ? null
         : uint32(concurrency, `${name}.concurrency`),
     isDraining: flag(wire.isDraining, `${name}.isDraining`),
+    payloadBytesMax: wire.payloadBytesMax || undefined,
   };
 }
 

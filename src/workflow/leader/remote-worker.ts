@@ -43,6 +43,7 @@ export interface RemoteWorkerOptions {
   readonly link: StepLink;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
+  readonly payloadBytesMax: number;
   readonly appliedIndex: () => number;
   /** Returns the time left of the leader lease, in ms. */
   readonly leaseLeftMs: () => number;
@@ -270,6 +271,7 @@ export class RemoteWorker implements StepWorker {
     }
     this.#state = "open";
     const isSame = before === null || Buffer.compare(before.life, this.#lastAnswer.life) === 0;
+    if (before === null || !isSame) this.#checkLimit(this.#lastAnswer);
     const now = this.#options.scheduler.now();
     const { quote: bytes } = this.#lastAnswer;
     const { wayMs, cameAt } = this.#leaseToken;
@@ -280,6 +282,15 @@ export class RemoteWorker implements StepWorker {
     if (!isSame) this.#loseAttempts();
     if (!wasOpen || !isSame) this.#options.onNews();
     return true;
+  }
+
+  #checkLimit({ payloadBytesMax }: AssignmentsAnswer): void {
+    const { nodeId: peer, payloadBytesMax: leaderPayloadBytesMax, logger } = this.#options;
+    if (payloadBytesMax === undefined || payloadBytesMax === leaderPayloadBytesMax) return;
+    logger.warn(
+      { peer, payloadBytesMax, leaderPayloadBytesMax },
+      "a node has another payloadBytesMax than the leader, so a large value may be refused on one and accepted on the other; set the same on every node",
+    );
   }
 
   /** Takes the attempts that fit into one request; a large step goes alone. */

@@ -46,6 +46,7 @@ type WorkersOptions = Pick<
   | "detachAttempt"
   | "inTurn"
   | "isLoading"
+  | "payloadBytesMax"
 >;
 
 /** Interval between checks while workers need polling or steps are waiting, in ms. */
@@ -311,9 +312,10 @@ export class Workers {
     { link, appliedIndex, replicaId: leaderId }: StepDependencies,
     node: Pick<RemoteWorkerOptions, "nodeId" | "replicaId" | "term">,
   ): RemoteWorker {
-    const { log, scheduler, logger } = this.#options;
+    const { log, scheduler, logger, payloadBytesMax } = this.#options;
     return new RemoteWorker({
       ...node,
+      payloadBytesMax,
       link,
       scheduler,
       logger,
