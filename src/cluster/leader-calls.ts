@@ -64,6 +64,8 @@ export function isUndelivered(error: unknown): boolean {
 
 /** Timeout of a step message, in ms. The sender then retries. */
 const STEP_MESSAGE_TIMEOUT_MS = 2000;
+/** A large message gets time for this rate too. It would otherwise be resent without end on a slow link. */
+const STEP_MESSAGE_BYTES_PER_MS = 1000;
 
 /** Sends a step message to a node and returns the outcome. Never rejects. */
 export async function sendStepRequest(
@@ -73,7 +75,8 @@ export async function sendStepRequest(
 ): Promise<StepLinkAnswer> {
   const { method, payload } = message;
   try {
-    const call = { payload, timeoutMs: STEP_MESSAGE_TIMEOUT_MS };
+    const travelMs = Math.floor(payload.length / STEP_MESSAGE_BYTES_PER_MS);
+    const call = { payload, timeoutMs: STEP_MESSAGE_TIMEOUT_MS + travelMs };
     return { type: "answered", payload: await transport.call(nodeId, METHODS[method], call) };
   } catch (error) {
     logger.debug({ nodeId, method, err: error }, "no response to a step message");

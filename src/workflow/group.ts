@@ -31,7 +31,7 @@ import { AwaitedRuns } from "./attempt/awaited-runs.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
 import { GroupCalls } from "./calls/calls.ts";
 import { loadOlderGraphs } from "./calls/dead-letters.ts";
-import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
+import { type Forwarded, type LeaderLink, withLargeCallLimit } from "./calls/leader-link.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
 import { RunReader } from "./calls/run-reader.ts";
 import { RunWatchers } from "./calls/run-waits.ts";
@@ -147,8 +147,14 @@ export class WorkflowGroup {
   private constructor(options: WorkflowGroupOptions, machine: Machine, overlay: Overlay) {
     const { log, scheduler, nodeIdOf, link = null } = options;
     this.#options = options;
-    const levels = options.commandLevels;
-    this.#proposals = new Proposals({ log, scheduler, levels, times: this.times });
+    const { commandLevels: levels, inFlightBytesMax } = options;
+    this.#proposals = new Proposals({
+      log,
+      scheduler,
+      levels,
+      inFlightBytesMax,
+      times: this.times,
+    });
     const { members } = machine.members();
     // Holds until `knownToAll` is called again. A single node has no other members to consider.
     if (link !== null && members.length > 0) this.#proposals.knownToAll(levelOfAll(members));
@@ -247,7 +253,7 @@ export class WorkflowGroup {
 
   /** Bytes of commands on their way to the log. */
   get inFlightBytes(): number {
-    return this.#options.log.inFlightBytes;
+    return this.#proposals.inFlightBytes;
   }
 
   /** Finds work that is due and does not move. The owner of the group calls its `check`. */
@@ -482,7 +488,7 @@ export class WorkflowGroup {
       ids: options.ids,
       logger: options.logger,
       guard: options.guard ?? noGuard,
-      link: options.link ?? null,
+      link: options.link ? withLargeCallLimit(options.link, options.inFlightBytesMax) : null,
       callTimeoutMs: options.callTimeoutMs,
       isCluster: Boolean(options.stepLink),
       dataDir: options.dataDir,

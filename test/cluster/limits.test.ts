@@ -5,7 +5,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { PayloadTooLargeError } from "../../src/errors/index.ts";
 import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
-import { NODES, openCluster } from "./open.ts";
+import { NODES, openCluster, openWithLeader } from "./open.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const LARGE = { payloadBytesMax: 16 * MEBIBYTE, frameBytesMax: 17 * MEBIBYTE };
@@ -58,4 +58,47 @@ test("a leader refuses a call that exceeds its own limits, and keeps working", a
   const small = await at.wait(at.node("n2").startWorkflow(length, "x", { workflowId: "small" }));
   expect(await at.wait(small.waitForCompletion())).toBe(1);
   expect((await at.wait(at.node("n1").listRuns())).runs).toHaveLength(1);
+});
+
+test("a leader warns once about each node that has another payloadBytesMax", async () => {
+  const warned = ({ lines }: NodeCluster) =>
+    lines.filter(({ message }) => message.includes("another payloadBytesMax"));
+  const at = await open("n2");
+  await at.advance(5000);
+  expect(warned(at)).toMatchObject([
+    { fields: { peer: "n2", payloadBytesMax: 16 * MEBIBYTE, leaderPayloadBytesMax: MEBIBYTE } },
+  ]);
+});
+
+test("a burst of large results refuses no small start, and holds only the steps of its workflow", async () => {
+  const text = "x".repeat(256 * 1024);
+  let executions = 0;
+  const load = defineWorkflow({ name: "load", version: 1 }, async (ctx) => {
+    const work = (): string => ((executions += 1), text);
+    return (await ctx.step("load", work, { runOn: "leader" })).length;
+  });
+  const limits = { inFlightBytesMax: MEBIBYTE };
+  const at = await openWithLeader({ seed: 1, workflows: [length, load], limits });
+  for (const id of NODES) at.disk(id).setFaults({ writeDelayMs: 10 });
+  const node = at.node("n1");
+  const all = Promise.all(Array.from({ length: 24 }, () => node.runWorkflow(load)));
+  await at.until(() => executions >= 5);
+  expect(await at.wait(at.node("n2").runWorkflow(length, "x"))).toBe(1);
+  expect(executions).toBeLessThan(24);
+  expect(new Set(await at.wait(all))).toEqual(new Set([text.length]));
+  expect(executions).toBe(24);
+});
+
+test("a follower refuses large calls beyond its limit instead of sending them all to the leader", async () => {
+  const limits = { ...LARGE, inFlightBytesMax: 2 * MEBIBYTE };
+  const at = await openWithLeader({ seed: 1, workflows: [length], limits });
+  const start = (workflowId: string) =>
+    at.node("n2").startWorkflow(length, "x".repeat(1.5 * MEBIBYTE), { workflowId });
+  // The leader refuses nothing meanwhile.
+  at.pause("n1");
+  const first = start("first");
+  await expect(at.wait(start("second"))).rejects.toMatchObject({ code: "ERR_OVERLOADED" });
+  at.resume("n1");
+  await at.wait(first);
+  await at.wait(start("second"));
 });

@@ -60,3 +60,11 @@ describe("PeerQueue", () => {
     expect(queue.bytes).toBe(0);
   });
 });
+
+test("an entry larger than the queue is accepted behind a heartbeat, and shares no frame with it", () => {
+  const MEBIBYTE = 1024 * 1024;
+  const queue = new PeerQueue(2 * MEBIBYTE);
+  const items = [messageOf({ type: "heartbeat", to: 2 }), appendOf(1, 3 * MEBIBYTE)];
+  expect(items.map((one) => queue.push(one))).toEqual([true, true]);
+  expect([queue.take(8 * MEBIBYTE).length, queue.take(8 * MEBIBYTE).length]).toEqual([1, 1]);
+});

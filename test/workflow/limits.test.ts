@@ -83,14 +83,15 @@ const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx, _text:
 });
 
 /** Has a state that fits only the high limit when it is due to continue as new. */
-const looping = defineGraph<{ pages?: string[] }, { turn: number }>({
+const looping = defineGraph<{ pages?: string[] }, { first: undefined; turn: number }>({
   name: "looping",
   version: 1,
-  start: "turn",
+  start: "first",
   reducers: { pages: (all = [], more = []) => [...all, ...more] },
   nodes: {
+    first: { execute: (ctx) => ({ nextNodes: [ctx.next("turn", 0)] }) },
     turn: {
-      execute: (ctx, _state, round = 0) => ({
+      execute: (ctx, _state, round) => ({
         update: round < 4 ? { pages: ["x".repeat(500)] } : round === 24 ? { pages: undefined } : {},
         nextNodes:
           round < 24 ? [ctx.next("turn", round + 1, { delay: round === 23 ? "1m" : 0 })] : [],

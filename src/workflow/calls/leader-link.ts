@@ -3,6 +3,7 @@
  * them.
  */
 
+import { LARGE_ENTRY_BYTES, OUTSIDE_SHARE } from "../../model/base/limits.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import type { TooNew } from "../leader/proposals.ts";
 
@@ -36,4 +37,21 @@ export interface LeaderLink {
   ): Promise<Forwarded>;
   /** Sends an encoded query to a node; see query-calls.ts. Rejects when there is no answer. */
   query(nodeId: string, question: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+}
+
+/** Refuses the large calls for which the leader would have no capacity. Sent together, they would share the connection and all time out. */
+export function withLargeCallLimit(link: LeaderLink, limitBytes: number): LeaderLink {
+  let inFlightBytes = 0;
+  return {
+    query: (nodeId, question, timeoutMs) => link.query(nodeId, question, timeoutMs),
+    forward: (to, command, abortSignal) => {
+      if (command.length <= LARGE_ENTRY_BYTES) return link.forward(to, command, abortSignal);
+      if (inFlightBytes >= limitBytes * OUTSIDE_SHARE)
+        return Promise.resolve({ type: "overloaded", limitBytes, inFlightBytes });
+      inFlightBytes += command.length;
+      return link
+        .forward(to, command, abortSignal)
+        .finally(() => (inFlightBytes -= command.length));
+    },
+  };
 }

@@ -385,7 +385,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #dropped(reason: DropReason): void {
     const dependencies = this.#dependencies;
     if (reason === "overloaded") {
-      const { inFlightBytes } = dependencies.log;
+      const { inFlightBytes } = dependencies.proposals;
       this.#refused(
         new OverloadedError({ limitBytes: dependencies.inFlightBytesMax, inFlightBytes }),
       );
@@ -498,6 +498,6 @@ function forwardedOf(outcome: ProposalOutcome, dependencies: CallDependencies): 
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;
   if (outcome.reason !== "overloaded") return { type: "refused" };
-  const { inFlightBytes } = dependencies.log;
+  const { inFlightBytes } = dependencies.proposals;
   return { type: "overloaded", limitBytes: dependencies.inFlightBytesMax, inFlightBytes };
 }

@@ -7,6 +7,7 @@ import type { RowSource } from "../../model/state/state-rows.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { largestPart } from "./history-parts.ts";
+import { LARGE_BYTES } from "./large-proposals.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -58,6 +59,7 @@ export class OwnProposals {
       this.#endFull(slot, full);
       return false;
     }
+    if (encoded.length >= LARGE_BYTES) this.#proposals.large.workflows.add(slot.run.workflowName);
     this.#proposals.propose(encoded, term, "engine", owner);
     return true;
   }

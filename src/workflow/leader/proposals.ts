@@ -2,7 +2,7 @@
  * Tracks this node's proposals until their outcome is known.
  *
  * The engine's proposals are kept until they are committed or their term ends, and are retried if the log had no capacity. External calls
- * are refused at once instead. No command is proposed unless all members of the group support it.
+ * are refused at once instead. Large commands wait for their turn in LargeProposals. No command is proposed unless all members of the group support it.
  */
 import { APPLIED } from "../../machine/batch-changes.ts";
 import type { CommandResult } from "../../machine/effects.ts";
@@ -19,6 +19,7 @@ import type {
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
+import { LARGE_BYTES, LargeProposals } from "./large-proposals.ts";
 
 /** The outcome of a proposal. After `lost` it may still commit. `tooNew`: some member does not support the command. */
 export type ProposalOutcome =
@@ -48,6 +49,7 @@ interface ProposalRequest {
   readonly term: number;
   readonly source: ProposalSource;
   readonly owner: ProposalOwner;
+  ticket: number;
 }
 
 /** Delay before retrying when the log had no capacity, in ms. */
@@ -59,6 +61,7 @@ const NO_TICKET = 0;
 
 /** The in-flight proposals of one group. */
 export class Proposals {
+  readonly large: LargeProposals<ProposalRequest>;
   readonly #log: ReplicatedLog;
   readonly #scheduler: Scheduler;
   readonly #requests = new TicketQueue<ProposalRequest>();
@@ -83,6 +86,7 @@ export class Proposals {
   constructor(options: {
     log: ReplicatedLog;
     scheduler: Scheduler;
+    inFlightBytesMax: number;
     levels?: CommandLevels | undefined;
     /** @defaultValue no timings are recorded */
     times?: GroupTimes | undefined;
@@ -92,6 +96,15 @@ export class Proposals {
     this.#newestLevel = newestOf(this.#levels);
     this.#scheduler = options.scheduler;
     this.#times = options.times;
+    this.large = new LargeProposals(options.inFlightBytesMax, (request) => {
+      request.ticket = this.#requests.add(request);
+      this.#log.propose(request);
+    });
+  }
+
+  /** Bytes that are proposed and not yet committed or dropped. */
+  get inFlightBytes(): number {
+    return this.#log.inFlightBytes + this.large.waitingBytes;
   }
 
   /** True while engine proposals wait for capacity; no new work should start. */
@@ -131,6 +144,10 @@ export class Proposals {
     // One object serves as the log's proposal and as the entry that is kept here.
     const request = { command, term, source, owner, ticket: NO_TICKET };
     if (this.#knownLevel < this.#newestLevel && this.#isTooNew(request)) return;
+    if (command.length >= LARGE_BYTES || this.large.waitingBytes > 0) {
+      if (this.large.add(request, this.#log.inFlightBytes)) return;
+      return settleLater(owner, { type: "dropped", reason: "overloaded" });
+    }
     request.ticket = this.#requests.add(request);
     if (this.#timed === NO_TICKET && this.#times !== undefined) {
       this.#timed = request.ticket;
@@ -150,6 +167,7 @@ export class Proposals {
         this.#timed = NO_TICKET;
         this.#times?.commits.add(this.#scheduler.now() - this.#timedSince);
       }
+      if (request.command.length >= LARGE_BYTES) this.large.settled(request);
       request.owner.proposalSettled(result === APPLIED ? COMMITTED : { type: "committed", result });
     }
   }
@@ -161,6 +179,7 @@ export class Proposals {
       const request = this.#requests.take(ticket);
       if (request === undefined) continue;
       if (ticket === this.#timed) this.#timed = NO_TICKET;
+      if (request.command.length >= LARGE_BYTES) this.large.settled(request);
       if (forLoad && request.source === "engine") this.#waiting.push(request);
       else request.owner.proposalSettled({ type: "dropped", reason });
     }
@@ -169,7 +188,8 @@ export class Proposals {
 
   /** Called when the term ends. Reports all pending proposals as lost; they may still commit. */
   termEnded(): void {
-    const requests = [...this.#requests.takeAll(), ...this.#waiting, ...this.#tooNew];
+    const unsent = [...this.#waiting, ...this.large.takeAll(), ...this.#tooNew];
+    const requests = [...this.#requests.takeAll(), ...unsent];
     this.#waiting = [];
     this.#tooNew = [];
     this.#timed = NO_TICKET;

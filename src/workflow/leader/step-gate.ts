@@ -5,7 +5,7 @@
  * is ahead of it, and it has a worker (`admit`). A remote worker asks `refusalOf` before it calls the function.
  *
  * Invariant: no step starts while results wait for capacity in the log, or after the leader lease has expired. During a drain, only an
- * attempt whose start is recorded does.
+ * attempt whose start is recorded does. Large results that wait hold only the steps of their own workflows.
  */
 import type { StepWait } from "../../api/description.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -34,6 +34,8 @@ export class StepGate {
   readonly #workers: Workers;
   readonly #deferred: DeferredTasks;
   readonly #suspects: SuspectSteps;
+  /** Tasks whose workflow has too many large results that wait for the log. */
+  readonly #behindLarge = new Set<Task>();
   /** Number of active drains. A node may leave or close while it transfers leadership, so there can be several. */
   #drains = 0;
 
@@ -43,6 +45,10 @@ export class StepGate {
     this.#deferred = new DeferredTasks(options, () => this.#nodeWait(false));
     this.#suspects = new SuspectSteps(options);
     options.proposals.onCapacity = this.#deferred.wake;
+    options.proposals.large.onCapacity = () => {
+      for (const task of this.#behindLarge) options.inTurn(task.slot, () => task.start());
+      this.#behindLarge.clear();
+    };
   }
 
   get isDraining(): boolean {
@@ -85,6 +91,11 @@ export class StepGate {
   ): boolean {
     if (!(this.#drains > 0 && wait === null) && !this.#deferred.mayStart(task, wait === null)) {
       if (this.#drains > 0) task.markNotStarted();
+      return false;
+    }
+    const { large } = this.#options.proposals;
+    if (large.isFull && !task.isStartRecorded && large.workflows.has(task.slot.run.workflowName)) {
+      this.#behindLarge.add(task);
       return false;
     }
     if (task.placement && !this.#workers.acquire(task.placement, leftMs)) return false;
@@ -136,6 +147,7 @@ export class StepGate {
   /** Called when the term ends: the waiting tasks never start. */
   clear(): void {
     this.#deferred.clear();
+    this.#behindLarge.clear();
     this.#suspects.clear();
   }
 
@@ -147,6 +159,7 @@ export class StepGate {
   }
 
   #queueWait(task: Task): StepWait {
+    if (this.#behindLarge.has(task)) return "log";
     if (task.placement?.isWaiting === true) return this.#workers.waitOf(task.placement);
     return this.#suspects.isWaiting(task) ? "isolation" : "dispatch";
   }

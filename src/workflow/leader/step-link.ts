@@ -32,7 +32,7 @@ export function asDraining(answer: StepLinkAnswer): StepLinkAnswer {
 
 /** Carries messages about steps. */
 export interface StepLink {
-  /** Sends a request to a replica's node and resolves with the outcome within 2 s. Never rejects. */
+  /** Sends a request to a replica's node and resolves with the outcome within 2 s, and 1 s more for each MB. Never rejects. */
   request(replicaId: number, method: StepMethod, payload: Uint8Array): Promise<StepLinkAnswer>;
 }
 

@@ -24,6 +24,7 @@ import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { hexOfId } from "../../util/slab.ts";
 import type { TurnWork } from "../execution/executor-owner.ts";
+import { LARGE_BYTES } from "../leader/large-proposals.ts";
 import type { OwnAttempt } from "../leader/long-attempts.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
 import { refusalOf } from "../leader/step-gate.ts";
@@ -117,13 +118,14 @@ export class AssignedSteps {
     const { term, leaderId, replicaId } = assignments;
     if (term >= (this.#asking?.term ?? 0)) this.#asking = { term, leaderId, replicaId };
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
-    const { self, bootId } = this.#options;
+    const { self, bootId, payloadBytesMax } = this.#options;
     return encodeAssignmentsAnswer({
       quote: this.#leaseTokens.next(),
       life: bootId,
       labels: self.labels,
       concurrency: self.stepConcurrency === Infinity ? null : self.stepConcurrency,
       isDraining: this.#drains > 0,
+      payloadBytesMax,
     });
   }
 
@@ -647,7 +649,10 @@ class StepReporter {
       return at > 0 && bytes > MESSAGE_BYTES;
     });
     const taken = end < 0 ? this.#waiting : this.#waiting.slice(0, end);
-    this.#waiting = this.#waiting.slice(taken.length);
+    const rest = this.#waiting.slice(taken.length);
+    // Small reports pass large results, which are the last reports on their attempts, and take turns with them.
+    const isTurn = end > 0 && taken.some(isLargeResult);
+    this.#waiting = isTurn ? rest.sort((a, b) => +isLargeResult(a) - +isLargeResult(b)) : rest;
     return taken;
   }
 
@@ -660,6 +665,10 @@ class StepReporter {
 
 /** Maximum size of a failure. */
 const FAILURE_BYTES = 16_384;
+
+function isLargeResult({ report }: PendingReport): boolean {
+  return report.what.type === "outcome" && sizeOf(report) >= LARGE_BYTES;
+}
 
 function sizeOf({ what }: StepReport): number {
   if (what.type === "heartbeat") return what.details.length;

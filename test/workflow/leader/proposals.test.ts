@@ -7,7 +7,7 @@ import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
 function setUp(): { log: FakeLog; proposals: Proposals; propose: () => ProposalOutcome[] } {
   const scheduler = new VirtualScheduler();
   const log = new FakeLog(new FakeDisk(), scheduler);
-  const proposals = new Proposals({ log, scheduler });
+  const proposals = new Proposals({ log, scheduler, inFlightBytesMax: 64 * 1024 * 1024 });
   const propose = (): ProposalOutcome[] => {
     const outcomes: ProposalOutcome[] = [];
     proposals.propose(new Uint8Array(1), 1, "engine", {

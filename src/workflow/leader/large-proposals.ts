@@ -1,0 +1,97 @@
+/**
+ * Passes large commands to the log a few at a time, so that small ones neither wait long behind them nor find the log full.
+ *
+ * Invariants: commands with the same workflow id stay in order, whatever their size. Workflow ids take turns. A command that is not large
+ * waits only behind one of its own id.
+ */
+
+import { OUTSIDE_SHARE } from "../../model/base/limits.ts";
+import { decodeCommand } from "../../model/commands/command.ts";
+import type { Proposal } from "../../model/state/replicated-log.ts";
+
+/** Size from which a command is large, in bytes. */
+export const LARGE_BYTES: number = 256 * 1024;
+/** Share of `inFlightBytesMax` that large commands fill before the next one waits. */
+const WINDOW_SHARE = 1 / 8;
+
+/** The large proposals of one leader. */
+export class LargeProposals<Request extends Pick<Proposal, "command" | "source">> {
+  /** Bytes that wait here. */
+  waitingBytes = 0;
+  /** True from when `inFlightBytesMax` wait until half of that does. The steps of `workflows` do not start meanwhile, which bounds memory. */
+  isFull = false;
+  /** Names of the workflows whose runs have proposed large commands since none was in flight. */
+  readonly workflows: Set<string> = new Set();
+  /** Called when `isFull` has become false. */
+  onCapacity: () => void = () => {};
+  readonly #bytesMax: number;
+  readonly #submit: (request: Request) => void;
+  readonly #waiting = new Map<string, Request[]>();
+  #waitingCallBytes = 0;
+  /** Bytes of the large commands that the log has. */
+  #submittedBytes = 0;
+
+  constructor(inFlightBytesMax: number, submit: (request: Request) => void) {
+    this.#bytesMax = inFlightBytesMax;
+    this.#submit = submit;
+  }
+
+  /** Submits a proposal, or queues it. Returns false for a call that finds no capacity. `logBytes` are in flight in the log. */
+  add(request: Request, logBytes: number): boolean {
+    const { command, source } = request;
+    const isLarge = command.length >= LARGE_BYTES;
+    const usedBytes = isLarge ? logBytes + this.waitingBytes : this.#waitingCallBytes;
+    const decoded = decodeCommand(command, { group: 0, index: 0 });
+    const workflowId = "workflowId" in decoded ? decoded.workflowId : "";
+    const queue = this.#waiting.get(workflowId);
+    if (queue === undefined && !isLarge) this.#submit(request);
+    else if (source === "outside" && usedBytes >= this.#bytesMax * OUTSIDE_SHARE) return false;
+    else {
+      if (queue === undefined) this.#waiting.set(workflowId, [request]);
+      else queue.push(request);
+      this.#count(request, 1);
+      this.#advance();
+    }
+    return true;
+  }
+
+  /** Called when the log has committed or dropped a large command. */
+  settled({ command }: Request): void {
+    this.#submittedBytes -= command.length;
+    this.#advance();
+    if (this.#submittedBytes === 0) this.workflows.clear();
+  }
+
+  /** Called when the term ends. Removes and returns the waiting proposals. */
+  takeAll(): Request[] {
+    const requests = [...this.#waiting.values()].flat();
+    this.#waiting.clear();
+    this.waitingBytes = this.#waitingCallBytes = this.#submittedBytes = 0;
+    this.isFull = false;
+    return requests;
+  }
+
+  #advance(): void {
+    for (const [workflowId, queue] of this.#waiting) {
+      if (this.#submittedBytes >= this.#bytesMax * WINDOW_SHARE) break;
+      // The first is large. The small ones after it have waited only for that.
+      const end = queue.findIndex(({ command }, at) => at > 0 && command.length >= LARGE_BYTES);
+      this.#submittedBytes += queue[0]?.command.length ?? 0;
+      this.#waiting.delete(workflowId);
+      if (end > 0) this.#waiting.set(workflowId, queue.splice(end));
+      for (const request of queue) {
+        this.#count(request, -1);
+        this.#submit(request);
+      }
+    }
+    const wasFull = this.isFull;
+    this.isFull = this.waitingBytes >= (wasFull ? this.#bytesMax / 2 : this.#bytesMax);
+    if (wasFull && !this.isFull) this.onCapacity();
+  }
+
+  #count({ command, source }: Request, sign: 1 | -1): void {
+    this.waitingBytes += sign * command.length;
+    if (source === "outside" && command.length < LARGE_BYTES)
+      this.#waitingCallBytes += sign * command.length;
+  }
+}
