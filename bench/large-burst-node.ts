@@ -14,7 +14,14 @@ export interface BurstNodeOptions {
 const { valueBytes, postgres, ...options } = JSON.parse(process.argv[2] ?? "") as BurstNodeOptions;
 // Random, so that nothing compresses it.
 const value = randomBytes(valueBytes).toString("base64").slice(0, valueBytes);
-const counts = { executions: 0, warnings: 0, largeRefused: 0, smallRefused: 0, slowestSmallMs: 0 };
+const counts = {
+  executions: 0,
+  warnings: 0,
+  largeRefused: 0,
+  smallRefused: 0,
+  smallTimedOut: 0,
+  slowestSmallMs: 0,
+};
 
 const ofResult = defineWorkflow({ name: "result", version: 1 }, async (ctx) => {
   const { length } = await ctx.step("load", () => {
@@ -52,15 +59,19 @@ const runtime = await WorkflowRuntime.open({
   logger,
 });
 
+let arrival = Promise.resolve();
+
 /** Repeats a large call until the leader has capacity for it, as an application would. */
 async function accepted<T>(call: () => Promise<T>): Promise<T> {
-  for (;;) {
+  for (let spreadMs = 4000; ; spreadMs = Math.min(2 * spreadMs, 30_000)) {
+    // Requests arrive in separate iterations of the event loop. A hundred values would block one for seconds.
+    await (arrival = arrival.then(() => delay(1)));
     try {
       return await call();
     } catch (error) {
       if ((error as { retryable?: boolean }).retryable !== true) throw error;
       counts.largeRefused += 1;
-      await delay(1000 + 4000 * Math.random());
+      await delay(1000 + spreadMs * Math.random());
     }
   }
 }
@@ -98,7 +109,9 @@ const REQUESTS = {
     // oxlint-disable-next-line no-unmodified-loop-condition -- `stop` sets it
     while (!isOver) {
       const from = performance.now();
-      await runtime.runWorkflow(small).catch(() => (counts.smallRefused += 1));
+      await runtime.runWorkflow(small).catch(({ code }: { code?: string }) => {
+        counts[code === "ERR_OUTCOME_UNKNOWN" ? "smallTimedOut" : "smallRefused"] += 1;
+      });
       counts.slowestSmallMs = Math.max(counts.slowestSmallMs, performance.now() - from);
       await delay(10);
     }

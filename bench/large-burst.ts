@@ -91,6 +91,7 @@ async function measureOn(
     ["peak_memory_of_a_node", Math.max(...all("peakKib")) / 1024, "MiB"],
     ["large_calls_refused", sum("largeRefused"), ""],
     ["small_calls_refused", sum("smallRefused"), ""],
+    ["small_calls_timed_out", sum("smallTimedOut"), ""],
     ["slowest_small_run", sum("slowestSmallMs"), "ms"],
     ["warnings", sum("warnings"), ""],
   ];
@@ -114,7 +115,7 @@ class BurstNode {
 
   async start(): Promise<void> {
     const file = new URL("large-burst-node.ts", import.meta.url);
-    this.#process = fork(file, [JSON.stringify(this.#options)]);
+    this.#process = fork(file, [JSON.stringify(this.#options)], { execArgv: ["--import", "tsx"] });
     this.#exit = once(this.#process, "exit");
     this.#process.on("message", ({ id, answer }: { id: number; answer: unknown }) => {
       this.#pending.get(id)?.(answer);
@@ -145,5 +146,9 @@ class BurstNode {
 async function dropSchema({ url, schema }: { url: string; schema: string }): Promise<void> {
   const client = new Client(url);
   await client.connect();
-  await client.query(`drop schema if exists ${schema} cascade`).finally(() => client.end());
+  try {
+    await client.query(`drop schema if exists ${schema} cascade`);
+  } finally {
+    await client.end();
+  }
 }

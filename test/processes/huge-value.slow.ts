@@ -1,0 +1,14 @@
+/** Goal: a value far above the limit is refused without being encoded. Method: a process whose heap could not hold its encoding. */
+import { fileURLToPath } from "node:url";
+import { expect, test } from "vitest";
+import { Child } from "../support/child.ts";
+
+const PROGRAM = fileURLToPath(new URL("huge-value.mjs", import.meta.url));
+
+test.each(["string", "buffer", "nested", "repeated"])("200 MB or more: %s", async (kind) => {
+  const { code, stdout } = await new Child(["--max-old-space-size=96", PROGRAM, kind]).ended;
+  expect({ code, codes: stdout.trim().split(" ") }).toEqual({
+    code: 0,
+    codes: Array.from({ length: 3 }, () => "ERR_PAYLOAD_TOO_LARGE"),
+  });
+});
