@@ -4,16 +4,19 @@
  * Invariants: it never touches the disk. It counts checks, not time, because this process may itself have been stopped. A disk that
  * completes a write now and then stays stalled, so that leadership does not move between slow nodes.
  */
+
+import { PAYLOAD_BYTES_MAX } from "../model/base/limits.ts";
 import type { MachineFigures } from "../replica/host-figures.ts";
 import { CLOCK_AHEAD_MAX_MS, type LogClockOptions, trustedWallMs } from "../replica/log-clock.ts";
 import type { Logger } from "../util/logger.ts";
 import { IntervalTimer } from "./interval-timer.ts";
 
 export interface MachineWatchOptions extends Pick<LogClockOptions, "scheduler" | "referenceMs"> {
-  /** Returns the write in flight of each writer; null for an idle one. */
+  /** Returns the write in flight of each writer; null for an idle one. The last one saves the state. */
   readonly writes: () => ReadonlyArray<object | null>;
   /** Time after which a write has stalled, in ms. */
   readonly diskStallMs: number;
+  readonly payloadBytesMax: number;
   readonly machineTimeNow: () => number;
   /** Called after each check. */
   readonly onCheck: (figures: MachineFigures) => void;
@@ -21,6 +24,8 @@ export interface MachineWatchOptions extends Pick<LogClockOptions, "scheduler" |
 }
 
 const CHECK_INTERVAL_MS = 250;
+/** How much longer a save may take under a raised `payloadBytesMax`. After a burst, LevelDB holds it for a compaction, on every node. */
+const LARGE_SAVE_FACTOR = 6;
 
 const WARNINGS = {
   disk: "the disk has stalled: this node is not ready, and lets another node lead if one can. If steps keep Node's thread pool busy, raise UV_THREADPOOL_SIZE",
@@ -51,7 +56,10 @@ export class MachineWatch {
       const isSame = write !== null && write === before?.write;
       return { write, ageMs: isSame ? before.ageMs + CHECK_INTERVAL_MS : 0 };
     });
-    const isStalled = this.#writes.some(({ ageMs }) => ageMs >= diskStallMs);
+    const factor = this.#options.payloadBytesMax > PAYLOAD_BYTES_MAX ? LARGE_SAVE_FACTOR : 1;
+    const isStalled = this.#writes.some(
+      ({ ageMs }, at, { length }) => ageMs >= diskStallMs * (at === length - 1 ? factor : 1),
+    );
     this.#sinceStallMs = isStalled ? 0 : this.#sinceStallMs + CHECK_INTERVAL_MS;
     const isDiskStalled = this.#sinceStallMs <= diskStallMs;
     const trustedMs = trustedWallMs(this.#options, true);

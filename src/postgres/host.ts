@@ -129,6 +129,7 @@ export class PostgresHost implements RaftHost {
     this.#machine = new MachineWatch({
       ...shared,
       diskStallMs: DISK_STALL_MS,
+      payloadBytesMax: this.limits.payloadBytesMax,
       writes: () => [state.writing],
       referenceMs: log.referenceMs,
       machineTimeNow: () => log.machineTimeNow(),

@@ -119,6 +119,7 @@ export class NodeHost implements RaftHost {
     this.#machine = new MachineWatch({
       ...options,
       diskStallMs: checkTiming(options.timing).diskStallMs,
+      payloadBytesMax: this.limits.payloadBytesMax,
       writes: () => this.#host.writes,
       referenceMs: cluster?.referenceMs,
       machineTimeNow: () => replica.machineTimeNow(),
