@@ -1,4 +1,4 @@
-// Passes a value far above the limit as an input, a signal and a step's result, and prints the three error codes.
+// Passes a value far above the limit as an input, a signal, a step's result and a variable, and prints the four error codes.
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 
@@ -7,14 +7,19 @@ const VALUES = {
   string: () => "x".repeat(BYTES),
   buffer: () => Buffer.alloc(BYTES),
   nested: () => ({ at: new Date(0), files: [new Float64Array(BYTES / 8)] }),
+  array: () => new Array(4e6).fill(0),
+  bigint: () => 1n << 40_000_000n,
   repeated: () => Array.from({ length: 1000 }).fill(Array.from({ length: 1e5 }).fill("x")),
 };
 const value = VALUES[process.argv[2]]();
+// A variable shows any value that some leader's limit might accept, until this one refuses it.
+const assigned = VALUES.string();
 const codeOf = (promise) => promise.catch((error) => error.cause?.code ?? error.code);
 
 const load = defineWorkflow({ name: "load", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("go");
-  return codeOf(ctx.step("load", () => value));
+  const variable = await ctx.replicatedVar("variable", null);
+  return [await codeOf(ctx.step("load", () => value)), await codeOf(variable.set(assigned))];
 });
 const runtime = await TestRuntime.open({ workflows: [load] });
 const run = await runtime.startWorkflow(load);
@@ -23,5 +28,5 @@ const codes = [
   await codeOf(run.signal("go", value)),
 ];
 await run.signal("go");
-console.log(...codes, await run.waitForCompletion());
+console.log(...codes, ...(await run.waitForCompletion()));
 await runtime.close();

@@ -5,10 +5,13 @@ import { Child } from "../support/child.ts";
 
 const PROGRAM = fileURLToPath(new URL("huge-value.mjs", import.meta.url));
 
-test.each(["string", "buffer", "nested", "repeated"])("200 MB or more: %s", async (kind) => {
-  const { code, stdout } = await new Child(["--max-old-space-size=96", PROGRAM, kind]).ended;
-  expect({ code, codes: stdout.trim().split(" ") }).toEqual({
-    code: 0,
-    codes: Array.from({ length: 3 }, () => "ERR_PAYLOAD_TOO_LARGE"),
-  });
-});
+test.each(["string", "buffer", "nested", "repeated", "array", "bigint"])(
+  "a huge value is refused: %s",
+  async (kind) => {
+    const { code, stdout } = await new Child(["--max-old-space-size=96", PROGRAM, kind]).ended;
+    expect({ code, codes: stdout.trim().split(" ") }).toEqual({
+      code: 0,
+      codes: Array.from({ length: 4 }, () => "ERR_PAYLOAD_TOO_LARGE"),
+    });
+  },
+);

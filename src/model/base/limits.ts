@@ -19,6 +19,9 @@ export const STREAM_BYTES_MAX: number = 256 * 1024 * 1024;
 /** Maximum number of events that a fork copies. Applying them blocks other commands for about 60 ms. */
 export const FORK_EVENTS_MAX = 10_000;
 
+/** The highest value of the option `payloadBytesMax`. */
+export const PAYLOAD_LIMIT_MAX: number = 64 * 1024 * 1024;
+
 /** Maximum size of a command, excluding its payloads. */
 export const COMMAND_EXTRA_BYTES: number = 64 * 1024;
 

@@ -149,6 +149,7 @@ class Copying {
         return value;
       case "undefined":
       case "bigint":
+        if (value !== undefined) this.#take(digitsMinOf(value));
         this.#takeRich();
         return value;
       case "function":
@@ -487,6 +488,11 @@ function classOf(value: object): string {
 
 function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
+}
+
+/** Returns a lower bound of the number of decimal digits. Writing those takes far more than linear time. */
+export function digitsMinOf(value: bigint): number {
+  return value.toString(16).length;
 }
 
 // Typed arrays, Buffers and ArrayBuffers are encoded as text, such as `Float64Array;AAAAAAAA8D8=`.

@@ -9,6 +9,7 @@
 import {
   bytesOfText,
   decodedClass,
+  digitsMinOf,
   isBytes,
   NESTING_MAX,
   setField,
@@ -111,7 +112,10 @@ function copied(value: unknown, depth: number, walk: Walk): unknown {
   }
   if (value === null || typeof value === "boolean") return value;
   if (value === undefined) return leaf(walk, '["undefined"]', value, null);
-  if (typeof value === "bigint") return leaf(walk, '["bigint"]', value, `${value}`);
+  if (typeof value === "bigint") {
+    walk.left -= digitsMinOf(value);
+    return walk.left < 0 ? NOT_PLAIN : leaf(walk, '["bigint"]', value, `${value}`);
+  }
   if (typeof value !== "object" || depth >= NESTING_MAX || walk.left < 0) return NOT_PLAIN;
   // Check the prototype first: listing the keys of a typed array would create a string for every byte.
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -191,8 +195,9 @@ function copiedFields(value: object, depth: number, walk: Walk): unknown {
 }
 
 function copiedItems(value: object, depth: number, walk: Walk): unknown {
+  if (!Array.isArray(value) || value.length > walk.left) return NOT_PLAIN;
   // Fewer keys mean holes, more mean extra properties. A hole together with an extra property is caught below.
-  if (!Array.isArray(value) || Object.keys(value).length !== value.length) return NOT_PLAIN;
+  if (Object.keys(value).length !== value.length) return NOT_PLAIN;
   const copy: unknown[] = [];
   let parts: RichPart[] | null = null;
   for (let at = 0; at < value.length; at += 1) {

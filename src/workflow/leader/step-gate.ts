@@ -46,8 +46,10 @@ export class StepGate {
     this.#suspects = new SuspectSteps(options);
     options.proposals.onCapacity = this.#deferred.wake;
     options.proposals.large.onCapacity = () => {
-      for (const task of this.#behindLarge) options.inTurn(task.slot, () => task.start());
+      // A task may have to wait again.
+      const tasks = [...this.#behindLarge];
       this.#behindLarge.clear();
+      for (const task of tasks) options.inTurn(task.slot, () => task.start());
     };
   }
 

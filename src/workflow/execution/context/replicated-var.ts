@@ -12,6 +12,7 @@ import { types } from "node:util";
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
 import { InvalidArgumentError, VariableExistsError } from "../../../errors/index.ts";
+import { PAYLOAD_LIMIT_MAX } from "../../../model/base/limits.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Outcome, ValueOutcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
@@ -138,9 +139,10 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const isAppend = call === "append";
     const outcome = this.encode(value);
+    const anyLimit = this.#options.rules.recordsSizeRefusals ? PAYLOAD_LIMIT_MAX : Infinity;
     // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
     const own =
-      outcome.type === "failure" && outlivesCancel ? this.encode(value, Infinity) : outcome;
+      outcome.type === "failure" && outlivesCancel ? this.encode(value, anyLimit) : outcome;
     this.#assignments += 1;
     const number = this.#assignments;
     const made = own.type === "value" ? { number, isAppend, payload: ownCopy(own.payload) } : null;
