@@ -185,6 +185,8 @@ export interface OperationHooks {
   readonly failed?: (failure: Failure, operation: Operation) => void;
   /** The operation is cancelled. */
   readonly cancelled?: () => void;
+  /** The payload that the caller expects to be committed, with the value that `map` then gets. */
+  readonly prepared?: Prepared | undefined;
 }
 
 export interface OperationOptions {
@@ -220,7 +222,7 @@ interface FailedAttempts {
 }
 
 /** A proposed payload with the copy that was decoded from its bytes. */
-interface Prepared {
+export interface Prepared {
   readonly payload: Uint8Array;
   readonly value: unknown;
 }
@@ -443,7 +445,7 @@ export class Operation {
   }
 
   #decode(payload: Uint8Array): unknown {
-    const prepared = this.#prepared;
+    const prepared = this.#prepared ?? this.#hooks?.prepared ?? null;
     if (prepared !== null && sameBytes(prepared.payload, payload)) {
       this.#prepared = null;
       return prepared.value;

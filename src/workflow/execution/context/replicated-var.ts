@@ -16,13 +16,18 @@ import { PAYLOAD_LIMIT_MAX } from "../../../model/base/limits.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Outcome, ValueOutcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
-import { decodePayload, encodePayload, withoutTypes } from "../../../model/values/payload-codec.ts";
+import {
+  decodePayload,
+  encodeChecked,
+  encodePayload,
+  withoutTypes,
+} from "../../../model/values/payload-codec.ts";
 import { findType } from "../../../model/values/value-types.ts";
 import type { VariablePart } from "../../../model/variable-value.ts";
 import { addAssignment, itemsOf } from "../../../util/assignments.ts";
 import { ownCopy } from "../../../util/slab.ts";
 import { GrowthWatch } from "../growth-watch.ts";
-import type { OperationHooks, OperationWork } from "../operation.ts";
+import type { OperationHooks, OperationWork, Prepared } from "../operation.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 
@@ -51,6 +56,8 @@ const GROWS =
 /** An assignment, with what reads have decoded of it. */
 interface Part extends VariablePart {
   decoded?: Decoded | undefined;
+  /** A copy that no reader has seen. */
+  copy?: unknown;
 }
 
 /** A frozen copy of a payload. Dates cannot be frozen, so their times show whether a reader has changed one. */
@@ -138,14 +145,19 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assign(value: unknown, call: "set" | "update" | "append"): Promise<unknown> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const isAppend = call === "append";
-    const outcome = this.encode(value);
+    const prepared = isAppend ? this.#checked(value) : undefined;
+    const outcome: Outcome = prepared
+      ? { type: "value", payload: prepared.payload }
+      : this.encode(value);
     const anyLimit = this.#options.rules.recordsSizeRefusals ? PAYLOAD_LIMIT_MAX : Infinity;
     // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
     const own =
       outcome.type === "failure" && outlivesCancel ? this.encode(value, anyLimit) : outcome;
     this.#assignments += 1;
     const number = this.#assignments;
-    const made = own.type === "value" ? { number, isAppend, payload: ownCopy(own.payload) } : null;
+    const copy = prepared?.value;
+    const made =
+      own.type === "value" ? { number, isAppend, payload: ownCopy(own.payload), copy } : null;
     // Added before the operation is created, because a cancelled scope reverts it at once.
     if (made !== null) {
       addAssignment(this.#parts(), made);
@@ -160,7 +172,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       if (call !== "update") return undefined;
       return committed.isAppend ? this.#copyOf(this.#through(number)) : decoded;
     };
-    const hooks = { map, failed: revert, cancelled: revert };
+    const hooks = { map, failed: revert, cancelled: revert, prepared };
     if (!isAppend || outcome.type === "failure")
       return this.#options.assign({ type: "assign", outcome, outlivesCancel }, hooks);
     // If a later assignment has replaced the list, no reader looks at this one.
@@ -168,6 +180,16 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       this.encode(withoutTypes(() => this.#copyOf(this.#through(number))));
     const work = { outcome: { ...outcome, isAppend }, whole, outlivesCancel };
     return this.#options.assign({ type: "assign", ...work }, hooks);
+  }
+
+  /** Encodes the items of an append with a copy, so that a replay need not decode them. Undefined if `encode` has to say why not. */
+  #checked(items: unknown): Prepared | undefined {
+    try {
+      const checked = encodeChecked(items, { field: "", limitBytes: this.#options.limitBytes });
+      return checked.lacksType ? undefined : checked;
+    } catch {
+      return undefined;
+    }
   }
 
   /** The committed outcome wins, even if this node made another one because of different limits or non-deterministic code. */
@@ -226,7 +248,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const { decoded } = part;
     if (decoded?.dates.every(({ date, time }) => date.getTime() === time)) return decoded.value;
     const mutable: object[] = [];
-    const value = deepFreeze(decodePayload(part.payload, this.#name), mutable);
+    const value = deepFreeze(part.copy ?? decodePayload(part.payload, this.#name), mutable);
+    part.copy = undefined;
     const dates = mutable.filter(types.isDate).map((date) => ({ date, time: date.getTime() }));
     part.decoded = dates.length === mutable.length ? { value, dates } : undefined;
     return value;
