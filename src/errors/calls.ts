@@ -73,7 +73,7 @@ export class PayloadTooLargeError extends RaftworkError {
 
   constructor(size: { field: string; limitBytes: number; actualBytes: number }) {
     super(
-      `Expected ${size.field} to encode to at most ${size.limitBytes} bytes (payloadBytesMax), got ${size.actualBytes}. Store the value elsewhere and pass a reference, or raise that option on every node; write for example WorkflowRuntime.open({ payloadBytesMax: "8MiB" }), up to 64 MiB`,
+      `Expected ${size.field} to encode to at most ${size.limitBytes} bytes (payloadBytesMax), got ${size.actualBytes}. Store the value elsewhere and pass a reference, or raise that option on every node${raisedLimit(size.actualBytes)}`,
     );
     this.field = size.field;
     this.limitBytes = size.limitBytes;
@@ -590,4 +590,11 @@ export class CommandTimeoutError extends RaftworkError {
     this.command = command;
     this.nodeId = nodeId;
   }
+}
+
+/** Suggests a limit. The size may be a lower bound, which counts bytes without the third that their encoding adds. */
+function raisedLimit(actualBytes: number): string {
+  const mebibytes = 2 ** Math.max(1, Math.ceil(Math.log2((actualBytes * 1.5) / 2 ** 20)));
+  const example = `; write for example WorkflowRuntime.open({ payloadBytesMax: "${mebibytes}MiB" })`;
+  return `${mebibytes > 64 ? "" : example}, up to 64 MiB`;
 }
