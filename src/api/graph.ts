@@ -420,7 +420,8 @@ export interface GraphRun<State>
   stop(): Promise<void>;
   /**
    * Retries a dead letter, or starts a delayed node immediately. A `flow` node fails again if it cannot tell whether an earlier child still
-   * counts. `children` then decides: `"resume"` uses that child's result, and `"restart"` starts it again.
+   * counts. `children` then decides: `"resume"` uses that child's result, and `"restart"` starts it again. Without such a failure, `"restart"`
+   * starts all completed children again.
    *
    * @throws {InvalidArgumentError} for an id that the run never had.
    */

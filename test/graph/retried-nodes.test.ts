@@ -113,7 +113,8 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       const split = () => ({ nextNodes: [{ nodeName: "pay" }, { nodeName: "loop", config: 0 }] });
       await using shop = await started({ pay: { flow }, loop, split }, { start: "split" });
       expect((await shop.run.describe()).runNumber).toBeGreaterThan(1);
-      await shop.again();
+      // The signal is a call after the child.
+      await shop.again("pay#0", isUndone ? undefined : "resume");
       await shop.run.waitForCompletion();
       expect(results).toEqual([new Date(5), new Date(5)]);
       expect(shop.runtime.executions("charge")).toBe(charges);
@@ -169,7 +170,8 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     };
     await using shop = await started({ pay: { flow } });
     await shop.again();
-    await shop.again();
+    // The second execution has called steps after a and b.
+    await shop.again("pay#0", "resume");
     await shop.run.waitForCompletion();
     expect(paid).toEqual([["a", "b"], ["c"], ["b", "d", "a"]]);
     expect(shop.runtime.executions("pay")).toBe(4);
@@ -234,6 +236,11 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
         saga.addCompensation("paying", () => {});
         await ship();
       }),
+    "before another call that fails": async (ctx: WorkflowContext, ship: () => Promise<unknown>) =>
+      ship().catch(async () => {
+        await ctx.step("refund", () => {});
+        await ctx.step("sorry", down, { retry });
+      }),
     "before a throw of its own": async (ctx: WorkflowContext, ship: () => Promise<unknown>) => {
       if (
         await ship().then(
@@ -275,16 +282,54 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     const flow = async (ctx: WorkflowContext): Promise<void> => {
       const errors = await ctx.map("person", ["a", "b"], async (scope, one) => {
         await scope.runChild(paying, one);
-        if (one === "a") await scope.sleep("1s");
-        const send = () => scope.step("ship", one === "a" ? ship.execute : () => {}, { retry });
+        if (one === "b") return undefined;
+        await scope.sleep("1s");
+        const send = () => scope.step("ship", ship.execute, { retry });
         return undoings["in a catch"](scope, send).catch((error: unknown) => error);
       });
       if (errors[0] !== undefined) throw errors[0];
     };
     await using shop = await started({ pay: { flow } });
+    await shop.again();
     await shop.again("pay#0", "restart");
     await shop.run.waitForCompletion();
     expect(paidTo).toEqual(["a", "b", "a"]);
+  });
+
+  test("a child that is part of the error handling runs again for each restarted payment", async () => {
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.runChild(paying, "charge");
+      await ctx.step("ship", down, { retry }).catch(async (error: unknown) => {
+        await ctx.runChild(paying, "refund");
+        throw error;
+      });
+    };
+    await using shop = await started({ pay: { flow } });
+    await shop.again();
+    await shop.again("pay#0", "restart");
+    expect(paidTo).toEqual(["charge", "refund", "charge", "refund"]);
+  });
+
+  test("a node that has rejected the result of a child needs a choice", async () => {
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.runChild(paying, "a");
+      if ((await ctx.runChild(paying, "b")) === "b") throw new Error("declined");
+    };
+    await using shop = await started({ pay: { flow } });
+    await shop.again();
+    expect(await shop.letters()).toMatch(/resume.*restart.*rejected its result/);
+  });
+
+  test("a restart that answers no question starts all completed children again", async () => {
+    const { pay: ship } = payment(down);
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.runChild(paying, "a");
+      await ctx.step("ship", ship.execute, { retry });
+    };
+    await using shop = await started({ pay: { flow } });
+    await shop.again("pay#0", "restart");
+    await shop.run.waitForCompletion();
+    expect(paidTo).toEqual(["a", "a"]);
   });
 
   test("dead letters keep their own keys when the graph continues as new", async () => {

@@ -9,7 +9,7 @@ import { InvalidArgumentError } from "../../errors/index.ts";
 import { sourcesOf } from "./error-sources.ts";
 import type { Operation } from "./operation.ts";
 
-/** What a retry does with the children that are in doubt. */
+/** What a retry does with the children that are in doubt. Without a refusal before it, `restart` applies to all completed children. */
 export type ChildrenChoice = "resume" | "restart";
 
 /** A child that an execution of a node has started. It may end after that execution. */
@@ -24,6 +24,8 @@ export interface NodeChild {
   end?: Uint8Array;
   /** True if its node did something that may have undone it. */
   isInDoubt?: boolean;
+  /** True from when a refusal names it until the operator chooses. */
+  isAskedAbout?: boolean;
 }
 
 interface NodeChildrenOptions {
@@ -55,9 +57,10 @@ export class NodeChildren {
   constructor(options: NodeChildrenOptions) {
     this.#options = options;
     const { all, choice } = options;
-    for (const child of all) {
-      if (choice === "restart" && child.isInDoubt && child.end) all.delete(child);
-      if (choice !== undefined) child.isInDoubt = false;
+    const isAnswer = [...all].some(({ isAskedAbout }) => isAskedAbout);
+    for (const child of choice === undefined ? [] : all) {
+      if (choice === "restart" && child.end && (child.isInDoubt || !isAnswer)) all.delete(child);
+      child.isInDoubt = child.isAskedAbout = false;
     }
     for (const child of all) {
       const base = baseOf(child.at);
@@ -71,7 +74,10 @@ export class NodeChildren {
   async run<T>(scope: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
     const doubted = [...this.#options.all].find(({ isInDoubt, end }) => isInDoubt && end);
     if (doubted !== undefined)
-      throw refusal(doubted, "has completed, and a later call of the node may have undone it");
+      throw refusal(
+        doubted,
+        "has completed, but the node may have undone it or rejected its result",
+      );
     const { signal } = this.#refusal;
     try {
       const result = await scope(signal);
@@ -148,28 +154,26 @@ export class NodeChildren {
   }
 
   /**
-   * Marks the children that a later call may have undone, as a refund in a `catch` does. If the node failed with the error of a call, only
-   * the calls after that one count. Calls in another item of a map do not.
+   * Marks the children that may not count any more. No history says whether a call was a refund, so a child is certain only if a call failed
+   * the node, and none but that one, and other children of its workflow, followed it. Calls in another item of a map do not count.
    */
   #noteDoubts(error: unknown): void {
-    const turns = sourcesOf(error).flatMap((key) => this.#calledIn.get(this.#at(key)) ?? []);
-    const failedIn = this.#refusedIn ?? (turns.length > 0 ? Math.min(...turns) : -1);
-    // The last turn with a call, by the path of a scope and the name of what follows it.
-    const lastCalls = new Map<string, Map<string, number>>();
-    for (const [at, turn] of this.#calledIn) {
-      // The compensations of a refused retry are called in the turn of the refusal.
-      if (turn < failedIn || (turn === failedIn && this.#refusedIn === undefined)) continue;
-      for (const [path, name] of levelsOf(at))
-        lastCalls.set(path, (lastCalls.get(path) ?? new Map<string, number>()).set(name, turn));
-    }
+    const calls = [...this.#calledIn];
+    const refusedIn = this.#refusedIn;
+    const sources = new Set(sourcesOf(error).map((key) => this.#at(key)));
+    const failed = calls.filter(([at]) => refusedIn === undefined && sources.has(at));
+    const failedIn = refusedIn ?? failed[0]?.[1];
+    // A refused retry only adds the doubts about its clean-up.
+    const others = calls.filter(([at, turn]) => !sources.has(at) && turn >= (refusedIn ?? 0));
+    const [lastOthers, firstFailed] = [turnsByLevel(others), turnsByLevel(failed.toReversed())];
     for (const child of this.#options.all) {
       const since = this.#claimedIn.get(child) ?? -1;
-      const levels = levelsOf(child.at);
-      child.isInDoubt ||= levels.some(([path, own], depth) =>
-        [...(lastCalls.get(path) ?? [])].some(
-          ([name, turn]) => turn > since && (name !== own || depth === levels.length - 1),
-        ),
-      );
+      child.isInDoubt ||=
+        failedIn === undefined ||
+        callsBeside(child, firstFailed).some(({ turn }) => turn < since) ||
+        callsBeside(child, lastOthers).some(
+          ({ turn, isSame }) => turn > since && (!isSame || turn > failedIn),
+        );
     }
   }
 
@@ -196,14 +200,36 @@ function levelsOf(at: string): [path: string, name: string][] {
   ]);
 }
 
+/** The turn of the last call, by the path of a scope and the name of what follows it. */
+type TurnsByLevel = Map<string, Map<string, number>>;
+
+function turnsByLevel(calls: readonly (readonly [at: string, turn: number])[]): TurnsByLevel {
+  const turns: TurnsByLevel = new Map();
+  for (const [at, turn] of calls) {
+    for (const [path, name] of levelsOf(at))
+      turns.set(path, (turns.get(path) ?? new Map<string, number>()).set(name, turn));
+  }
+  return turns;
+}
+
+/** Returns the calls that are not in another item of a map around the child. `isSame`: a child of its workflow in its scope. */
+function callsBeside({ at }: NodeChild, turns: TurnsByLevel): { turn: number; isSame: boolean }[] {
+  return levelsOf(at).flatMap(([path, own], depth, { length }) =>
+    [...(turns.get(path) ?? [])]
+      .filter(([name]) => name !== own || depth === length - 1)
+      .map(([name, turn]) => ({ turn, isSame: name === own })),
+  );
+}
+
 function addTo(groups: Map<string, Set<NodeChild>>, key: string, child: NodeChild): void {
   groups.set(key, (groups.get(key) ?? new Set<NodeChild>()).add(child));
 }
 
-function refusal({ workflowId }: NodeChild, reason: string): InvalidArgumentError {
+function refusal(child: NodeChild, reason: string): InvalidArgumentError {
+  child.isAskedAbout = true;
   return new InvalidArgumentError({
     field: "the option children of retryNode",
     expected: '"resume" to use the results of earlier children, or "restart" to start them again',
-    found: `none; the child ${JSON.stringify(workflowId)} ${reason}`,
+    found: `none; the child ${JSON.stringify(child.workflowId)} ${reason}`,
   });
 }
