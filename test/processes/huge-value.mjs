@@ -7,7 +7,7 @@ const VALUES = {
   string: () => "x".repeat(BYTES),
   buffer: () => Buffer.alloc(BYTES),
   nested: () => ({ at: new Date(0), files: [new Float64Array(BYTES / 8)] }),
-  array: () => new Array(4e6).fill(0),
+  array: () => Array.from({ length: 4e6 }, () => 0),
   bigint: () => 1n << 40_000_000n,
   repeated: () => Array.from({ length: 1000 }).fill(Array.from({ length: 1e5 }).fill("x")),
 };
