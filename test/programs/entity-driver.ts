@@ -233,7 +233,7 @@ class EntityDriver {
           } catch (error) {
             this.#ledger.write(`${sent.id}: ${codesOf(error).join(" < ")}`);
             if (isOneOf(error, TRANSIENT)) {
-              await this.#restarted;
+              await this.#isUp();
               continue;
             }
             for (const code of codesOf(error)) sent.errors.add(code);
@@ -244,6 +244,14 @@ class EntityDriver {
       };
       void sendUntilAnswered().then(resolve);
     });
+  }
+
+  /** Resolves when no restart is in progress. One crash may follow another at once. */
+  async #isUp(): Promise<void> {
+    const restarted = this.#restarted;
+    await restarted;
+    await this.#runtime.sleep(0);
+    if (restarted !== this.#restarted) await this.#isUp();
   }
 
   async #call(sent: Sent, withStart: boolean, goOn: () => void): Promise<void> {
