@@ -72,7 +72,7 @@ export interface RunSummary {
   readonly needsLook: LookReason | null;
   /** Name and message of the original error behind `needsLook` or `dismissal`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
-  /** What an ended run owes: the first of a compensation, a look at a parked step that it has given up, and unhandled messages. Absent if none. */
+  /** What an ended run owes: the first of a compensation, a look at `leftParked`, and unhandled messages. Absent if none. */
   readonly owes?: "compensation" | "parked" | "messages" | undefined;
   /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
@@ -225,7 +225,11 @@ export interface RunDescription extends RunSummary {
   readonly forkedTo: ForkedRun | null;
   /** Keys of the compensations that have failed, and were not dismissed or left to a fork. `fork({ from: key })` retries one. */
   readonly owedCompensations: readonly string[];
-  /** Keys of up to 100 parked steps that it has ended with, or that got no result although they may have taken effect. Absent once it is dismissed, or a fork has taken them over. */
+  /**
+   * Keys of up to 100 steps with `"park"` that it has ended with, or that got no result although they may have taken effect. For a saga of
+   * such steps in which it was terminated or timed out, the path of the undo, such as `order#0/undo#0/`. Absent once it is dismissed, or a
+   * fork has taken them over.
+   */
   readonly leftParked?: readonly string[] | undefined;
   /** Present while it has a parked step. */
   readonly waitingBehind?: WaitingBehind | undefined;

@@ -109,7 +109,7 @@ function callRun(run: MachineRun, entry: Entry<CallCommand>, changes: BatchChang
 function settleStep(run: MachineRun, command: StepSettled, changes: BatchChanges): CallOutcome {
   const checkpoint = settlingEvent(run, command, changes);
   if (checkpoint === null) return "repeated";
-  if (command.outcome.type === "failure") noteGivenUp(run, command.key, changes);
+  if (command.outcome.type === "failure") noteGivenUp(run, command, changes);
   noteResult(run, checkpoint, changes);
   appendEvent(run, entryOf(checkpoint, changes.machineTime), changes);
   removePending(run, command.key, changes);

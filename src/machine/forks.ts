@@ -9,7 +9,13 @@
 
 import { isChildKey, scopeOfKey } from "../model/base/operation-key.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
-import type { Command, Resume, RunFork, StepAttemptFailed } from "../model/commands/command.ts";
+import {
+  type Command,
+  OPEN_SAGA_PREFIX,
+  type Resume,
+  type RunFork,
+  type StepAttemptFailed,
+} from "../model/commands/command.ts";
 import { keyOwnerIn } from "../model/commands/fork-checks.ts";
 import type { HistoryRecord, RequestRecord, WorkflowHead } from "../model/run-record.ts";
 import {
@@ -26,7 +32,7 @@ import { changeAttributes } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { linkToSchedule } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
-import { awaitChild, keepSettled, takeOverAttempts } from "./operations.ts";
+import { awaitChild, keepSettled, markOpenSaga, takeOverAttempts } from "./operations.ts";
 import { debtOf, divideOwed, indexOwing, supersede } from "./owed.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
@@ -180,13 +186,16 @@ class Fork {
 
   /**
    * Gives the fork the source's parked steps, and returns those in scopes that get new idempotency keys. A result under a new key says
-   * nothing about the old attempts. A single step gets a new key only if all its attempts were refused.
+   * nothing about the old attempts. A single step gets a new key only if all its attempts were refused. A saga is open again in the fork.
    */
   #takeOverParked(run: MachineRun): string[] | undefined {
     const { leftParked = [] } = this.#source;
     const ownerOf = keyOwnerIn(this.#command.start.forkedFrom.inherited?.keyOwners ?? []);
     const rest = leftParked.filter((key) => run.hasRunId(ownerOf(scopeOfKey(key)) ?? run.runId));
-    run.leftParked = leftParked.filter((key) => !rest.includes(key));
+    const taken = leftParked.filter((key) => !rest.includes(key));
+    const sagas = taken.filter((key) => key.endsWith("/"));
+    for (const path of sagas) markOpenSaga(run, OPEN_SAGA_PREFIX + path, this.#changes);
+    run.leftParked = taken.filter((key) => !sagas.includes(key));
     if (run.leftParked !== undefined) run.setFlag("inheritsParked");
     return rest.length > 0 ? rest : undefined;
   }

@@ -48,6 +48,13 @@ export function awaitChild(
   putOperation(run, operation, { details: null, changes });
 }
 
+/** Adds the row of an open saga, unless it has one. */
+export function markOpenSaga(run: MachineRun, key: string, changes: BatchChanges): void {
+  if (run.pending(key) !== undefined) return;
+  const operation = { key, deadline: null, attempt: 0, progress: null };
+  putOperation(run, operation, { details: null, changes });
+}
+
 /** Stores the queue entry of a waiting or admitted run. With a deadline, the run is not admitted before then. */
 export function putQueueEntry(
   run: MachineRun,
@@ -107,7 +114,7 @@ export function isTimerDue(run: MachineRun, key: string, machineTime: number): b
 export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges): CommandResult {
   const operation = run.pending(key);
   if (operation === undefined || isSettledPromise(operation)) return NOT_PENDING;
-  noteGivenUp(run, key, changes);
+  noteGivenUp(run, { key }, changes);
   removePending(run, key, changes);
   return APPLIED;
 }

@@ -43,6 +43,7 @@ import {
   isTimerDue,
   keepHeartbeat,
   keepSettled,
+  markOpenSaga,
   recordAttemptWorker,
   removePending,
   setTimer,
@@ -84,7 +85,7 @@ export function applyToRun(
       // An operator was first.
       if (command.unparkedBy === "stop" && run.pending(command.key) === undefined)
         return NOT_PENDING;
-      if (command.outcome.type === "failure") noteGivenUp(run, command.key, changes);
+      if (command.outcome.type === "failure") noteGivenUp(run, command, changes);
       appendEvent(run, entry, changes);
       removePending(run, command.key, changes);
       if (command.call?.undoes !== undefined) noteCompensation(run, command, changes);
@@ -147,6 +148,7 @@ function applyAttemptStart(
 ): CommandResult {
   const result = startAttempt(run, command, changes);
   if (result === APPLIED) resetStreams(run, command, changes);
+  if (command.sagaKey !== undefined) markOpenSaga(run, command.sagaKey, changes);
   return result;
 }
 

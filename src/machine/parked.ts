@@ -3,6 +3,10 @@
  *
  * Invariant: a run owes a look (owed.ts) at a step that is parked when the run ends, and at one that was parked with an unknown outcome and
  * never got a result.
+ *
+ * The same holds for a saga whose steps park, so that no effect stands unnoticed: for a step of it that fails with an unknown outcome, and
+ * for the saga itself if its run is terminated or times out. No event shows that a saga is open, so it has a row from the start of its
+ * first step until the leader removes it.
  */
 import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";
@@ -38,10 +42,14 @@ export function settlingEvent(
 export const LEFT_PARKED_MAX = 100;
 
 /** Called before the row of a step is removed without a result. */
-export function noteGivenUp(run: MachineRun, key: string, changes: BatchChanges): void {
-  if (run.pending(key)?.progress?.isInDoubt !== true) return;
+export function noteGivenUp(
+  run: MachineRun,
+  { key, isOutcomeUnknown }: Pick<Checkpoint, "key" | "isOutcomeUnknown">,
+  changes: BatchChanges,
+): void {
+  if ((isOutcomeUnknown ?? run.pending(key)?.progress?.isInDoubt) !== true) return;
   const { leftParked = [] } = run;
-  if (leftParked.length >= LEFT_PARKED_MAX) return;
+  if (leftParked.length >= LEFT_PARKED_MAX || leftParked.includes(key)) return;
   run.leftParked = [...leftParked, key];
   putRunRecord(run, changes);
 }

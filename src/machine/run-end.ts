@@ -6,6 +6,7 @@
  */
 import type { RunStatusName } from "../model/base/names.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
+import { OPEN_SAGA_PREFIX } from "../model/commands/command.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
 import { historyKey, runKey, statusKey } from "../model/state/state-keys.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
@@ -43,6 +44,7 @@ export function endRun(
   run.pauseSeq = null;
   leaveChildren(run, status, changes);
   if (run.is("hasFailureHandler")) enqueueFailureHandler(run, { ...entry, status }, changes);
+  const isCut = status === "terminated" || status === "timedOut";
   let parked: string[] | undefined;
   let startedSteps: string[] | undefined;
   for (const operation of run.pendingOperations()) {
@@ -50,6 +52,8 @@ export function endRun(
     if ((operation.progress?.startedAttempt ?? 0) > 0) (startedSteps ??= []).push(operation.key);
     const { isParked, isInDoubt } = operation.progress ?? {};
     if (isParked ?? isInDoubt) (parked ??= []).push(operation.key);
+    else if (isCut && operation.key.startsWith(OPEN_SAGA_PREFIX))
+      (parked ??= []).push(operation.key.slice(OPEN_SAGA_PREFIX.length));
   }
   if (parked !== undefined)
     run.leftParked = [...(run.leftParked ?? []), ...parked.toSorted()].slice(0, LEFT_PARKED_MAX);

@@ -73,7 +73,7 @@ export interface RunRecord {
   readonly unhandled?: readonly number[] | undefined;
   /** Seqs of the messages whose work may or may not have started; never empty. @defaultValue none */
   readonly unknownMessages?: readonly number[] | undefined;
-  /** Keys of the parked steps that it has given up (machine/parked.ts); never empty. @defaultValue none */
+  /** Keys of the steps and sagas that it has given up (machine/parked.ts); never empty. @defaultValue none */
   readonly leftParked?: readonly string[] | undefined;
 }
 

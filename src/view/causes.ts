@@ -116,7 +116,7 @@ export function owingText(owing: Partial<Owing> = {}): string {
   const { compensation = 0, parked = 0, messages = 0 } = owing;
   const texts = [
     compensation > 0 && `${compensation} ${compensation === 1 ? "owes" : "owe"} a compensation`,
-    parked > 0 && `${parked} ${parked === 1 ? "has" : "have"} given up a parked step`,
+    parked > 0 && `${parked} ${parked === 1 ? "has" : "have"} left an effect to check`,
     messages > 0 && `${messages} ${messages === 1 ? "has" : "have"} unhandled messages`,
   ];
   return texts.filter(Boolean).join(", ");

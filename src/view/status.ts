@@ -71,7 +71,7 @@ const BLOCKED = "Blocked";
 /** What a run owes, as the end of a sentence. */
 export const DEBTS = {
   compensation: "owes a compensation",
-  parked: "has given up a parked step",
+  parked: "has left an effect to check",
   messages: "has unhandled messages",
 } as const;
 
@@ -222,11 +222,20 @@ export function owedTexts(
     return `Owes the compensation ${operationName(key).name}. ${advice}`;
   });
   if (owed.length > lines.length) lines.push(`and ${owed.length - lines.length} more`);
-  const left = (run.leftParked ?? []).map((key) => rowName(operationName(key)));
+  const { leftParked = [] } = run;
+  // The path of a saga's undo ends with a slash.
+  const sagas = leftParked.flatMap((key) =>
+    key.endsWith("/") ? (key.split("/").at(-3) ?? []) : [],
+  );
+  for (const saga of sagas.slice(0, OWED_SHOWN_MAX))
+    lines.push(
+      `Has ended inside the saga ${operationName(saga).name}, which was not undone. Continue it: raftwork fork ${name}. Or undo its steps by hand, then: raftwork dismiss ${name}`,
+    );
+  const left = leftParked.flatMap((key) => (key.endsWith("/") ? [] : rowName(operationName(key))));
   if (left.length > OWED_SHOWN_MAX) left.splice(OWED_SHOWN_MAX, Infinity, "and more");
   if (left.length > 0)
     lines.push(
-      `Has given up the parked step ${left.join(", ")}. Its history has the idempotency key. Check the effect, then: raftwork dismiss ${name}`,
+      `Has given up the step ${left.join(", ")}. If it was parked, its history has the idempotency key. Check the effect, then: raftwork dismiss ${name}`,
     );
   const signals = (run.unconsumedSignals ?? []).map((one) => `${one.name} (event ${one.index})`);
   if (signals.length > OWED_SHOWN_MAX) signals.splice(OWED_SHOWN_MAX, Infinity, "and more");

@@ -320,8 +320,9 @@ const PARKING_CHECKS: Readonly<Record<string, Check>> = {
       const isOpen =
         site.work.undo !== undefined && site.sagas.length > 0 && effect.undoneBy.length === 0;
       if (!isOpen || facts.hasCompleted(run, site.sagas) || run.needsLook !== null) continue;
-      // The check of all programs has counted these.
-      if (!facts.isCut(run) && !facts.isInDoubt(effect))
+      // Graphs have no `stepDefaults`, and their nodes never park. The check of all programs has counted these.
+      const isOfGraph = /graph/.test(run.workflowName);
+      if (!isOfGraph || (!facts.isCut(run) && !facts.isInDoubt(effect)))
         yield `${site.path} stands, and ${runName(run)} is ${run.status}`;
     }
   },

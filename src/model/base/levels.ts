@@ -76,7 +76,7 @@ export const LEVELS = {
   appends: 6,
   /** `RunUnhandled.unknown`, for which a run needs attention. */
   unknownMessages: 6,
-  /** `RunContinueAsNew.owed`, for which a run needs attention. */
+  /** `RunContinueAsNew.owed`, `StepAttemptStarted.sagaKey` and `Checkpoint.isOutcomeUnknown`, for which a run needs attention. */
   leftSagas: 6,
   /** `keptKeys`, `newKeys` and `restartedChildren` of a fork, and a seed for its first turn. Older members would not store or use them. */
   forkKeys: 6,

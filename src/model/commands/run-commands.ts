@@ -35,6 +35,8 @@ export interface Checkpoint extends RunRef {
   readonly call?: CallFacts | undefined;
   /** Set for a step that was parked. `stop`: it was cancelled, or its saga has failed. */
   readonly unparkedBy?: "operator" | "stop" | undefined;
+  /** True for a failed step of a saga that may have taken effect, if its options have `"park"`. */
+  readonly isOutcomeUnknown?: boolean | undefined;
 }
 
 /** What an operator needs to know about a parked step. */
@@ -72,6 +74,8 @@ export interface StepAttemptStarted extends RunRef {
   readonly attempt: number;
   /** The previous attempt did not end: its leader died or was deposed. @defaultValue false */
   readonly interrupted?: boolean | undefined;
+  /** Key of the row that marks the step's saga as open (machine/parked.ts). */
+  readonly sagaKey?: string | undefined;
 }
 
 /** Records the worker of a long-running attempt, so that the next leader waits for it. Not a history event. */
@@ -249,9 +253,10 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       calledAtMs = 0,
       call: facts,
       unparkedBy: by,
+      isOutcomeUnknown,
     }: Checkpoint) => {
       const call = facts === undefined ? null : callFactsToWire(facts);
-      if (by !== undefined) {
+      if (by !== undefined || isOutcomeUnknown === true) {
         const unparkedBy = UNPARKED_BY.indexOf(by);
         return {
           workflowId,
@@ -262,6 +267,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
           calledAtMs,
           call,
           unparkedBy,
+          isOutcomeUnknown: isOutcomeUnknown ?? null,
         };
       }
       if (outcome.type === "value" && outcome.isAppend)
@@ -280,8 +286,9 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   }),
   StepAttemptStarted: commandForm(3, "stepAttemptStarted", {
     message: raftwork.StepAttemptStarted,
-    toWire: ({ interrupted, ...rest }: StepAttemptStarted) => ({
+    toWire: ({ interrupted, sagaKey = "", ...rest }: StepAttemptStarted) => ({
       ...rest,
+      sagaKey,
       interrupted: interrupted === true ? true : null,
     }),
     fromWire: attemptStartedFromWire,
@@ -384,11 +391,16 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
 };
 
 function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
-  if (wire.unparkedBy) {
-    const unparkedBy = choice(UNPARKED_BY, wire.unparkedBy, "Checkpoint.unparkedBy");
+  if (wire.unparkedBy || wire.isOutcomeUnknown) {
+    const unparkedBy =
+      wire.unparkedBy && choice(UNPARKED_BY, wire.unparkedBy, "Checkpoint.unparkedBy");
     const { workflowId, runId, key, value, failure, tookMs, calledAtMs, call } = wire;
     const plain = { workflowId, runId, key, value, failure, tookMs, calledAtMs, call };
-    return { ...checkpointFromWire(plain as typeof wire), unparkedBy };
+    return {
+      ...checkpointFromWire(plain as typeof wire),
+      ...(unparkedBy ? { unparkedBy } : null),
+      ...(flag(wire.isOutcomeUnknown, "Checkpoint.isOutcomeUnknown") && { isOutcomeUnknown: true }),
+    };
   }
   const outcome = outcomeFromWire(wire);
   // No spread in the most frequent commands: after one, each property is added on the slow path.
@@ -427,6 +439,7 @@ function attemptStartedFromWire(wire: raftwork.StepAttemptStarted.$Properties): 
     key: keyFromWire(wire.key, "StepAttemptStarted.key"),
     attempt: uint32(wire.attempt, "StepAttemptStarted.attempt"),
     ...(isInterrupted ? { interrupted: true } : null),
+    ...(wire.sagaKey ? { sagaKey: text(wire.sagaKey, "StepAttemptStarted.sagaKey") } : null),
   };
 }
 

@@ -259,7 +259,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
   const [worst] = worstFirst(run.pendingOperations);
   const isOfStep = worst !== undefined && ["retrying", "paused", "parked"].includes(reason);
   const ended = run.owes && core.group.reader.findRun(workflowId, runNumber);
-  const owed = ended?.owed ?? ended?.leftParked;
+  const owed = ended?.owed ?? ended?.leftParked?.filter((one) => !one.endsWith("/"));
   const nodeName = reason === "deadLetter" ? run.deadLetters?.nodeName : undefined;
   const key = isOfStep ? worst.key : (owed?.[0] ?? core.group.reader.mismatchOf(run)?.key);
   return {

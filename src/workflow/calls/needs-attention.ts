@@ -103,7 +103,7 @@ export class NeedsAttention {
       return blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`;
     }
     if (reason === "parked" && run.status !== "running")
-      return "It has given up a parked step, whose work may be missing or half done";
+      return "It has given up a step or a saga, whose work may be missing or half done";
     if (reason === "retrying" || reason === "paused" || reason === "parked")
       return rootCauseText(this.#newestFailure(run));
     if (reason === "deadLetter") return this.deadLettersOf(run)?.lastError ?? null;

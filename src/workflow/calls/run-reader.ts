@@ -35,6 +35,7 @@ import {
   DEAD_LETTERS_KEY,
   type ForkInheritance,
   INHERITED_CHILD_PREFIX,
+  OPEN_SAGA_PREFIX,
   QUEUE_SLOT_KEY,
   type QueueEntry,
   START_KEY,
@@ -620,6 +621,7 @@ export class RunReader {
     for (const { key, child } of machine.pendingOperations(run)) {
       // The queue entry of an admitted run is not something that it waits for.
       if (key === QUEUE_SLOT_KEY || key === DEAD_LETTERS_KEY) continue;
+      if (key.startsWith(OPEN_SAGA_PREFIX)) continue;
       if (child !== undefined) children.add(key);
       if (child !== undefined || machine.operation(run, key)?.isSettled !== true) known.add(key);
     }

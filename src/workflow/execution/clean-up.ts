@@ -6,6 +6,7 @@
  * branches have reached their clean-up. Nothing waits for a function, which may be awaiting something that is never cancelled.
  */
 import { CancelledError, type SagaFailedError } from "../../errors/index.ts";
+import { OPEN_SAGA_PREFIX } from "../../model/commands/command.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Operation } from "./operation.ts";
 import type { Scope } from "./scope.ts";
@@ -92,6 +93,11 @@ export class SagaCleanUp extends CleanUp {
     return this.#leftWith !== null || this.#isInterrupted;
   }
 
+  /** Key of the row that the state has while the saga is open, if its steps park. */
+  get rowKey(): string {
+    return `${OPEN_SAGA_PREFIX}${this.scope.path}undo#0/`;
+  }
+
   /** Makes the saga compensate. Its scope is cancelled. */
   interrupt(): void {
     this.#isInterrupted = true;
@@ -136,6 +142,8 @@ export class SagaCleanUp extends CleanUp {
 
   /** Called when the saga has completed or has been undone. */
   close(): void {
+    const { run, lead } = this.executor;
+    if (run.pending(this.rowKey) !== undefined) (lead.closedSagas ??= []).push(this.rowKey);
     for (const around of this.#around()) {
       around.sagas.delete(this);
       around.changed();

@@ -679,6 +679,8 @@ class DispatchNotes {
   queue: Operation[] | null = null;
   /** What all operations of the run wait for: the commit of its end, or of a verdict. */
   waitsFor: "ending" | "decision" | null = null;
+  /** Keys of the rows of sagas that have completed or been undone. */
+  declare closedSagas: string[] | undefined;
   /** Set while the state may not reflect a graph's dead letters. */
   declare readDeadLetters: (() => DeadLettersNote | null) | undefined;
 }

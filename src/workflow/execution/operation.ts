@@ -74,6 +74,8 @@ export interface StepSettings {
   readonly isAtMostOnce: boolean;
   /** True if the step's own options have `whenExhausted`. */
   readonly hasOwnExhaustion: boolean;
+  /** True if its options or defaults have `"park"`, even if it is a step that never parks. */
+  readonly hasPark: boolean;
   /** True if an operator cannot give its result. */
   readonly refusesValue: boolean;
   /** Null for the default, which depends on whether the step is in a saga. */

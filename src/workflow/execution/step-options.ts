@@ -144,6 +144,7 @@ function parseSettings(options: StepOptions, field: string, own?: StepOptions): 
         : parseDuration(heartbeatTimeout, `${field}.heartbeatTimeout`),
     isAtMostOnce,
     hasOwnExhaustion: own?.retry?.whenExhausted !== undefined,
+    hasPark: retry?.whenExhausted === "park",
     refusesValue: own !== undefined && withoutValues.has(own),
     cancellation:
       cancellation === undefined

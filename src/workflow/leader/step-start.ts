@@ -1,6 +1,6 @@
 /** The records of a step's start: the commands that write them, and the one function that reads them. */
 import type { PendingOperation } from "../../machine/effects.ts";
-import type { Command } from "../../model/commands/command.ts";
+import type { Command, StepAttemptStarted } from "../../model/commands/command.ts";
 import type { ProposalOutcome } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf, type Task } from "./task.ts";
@@ -52,10 +52,9 @@ type StartResult = "recorded" | "paused" | "termEnded";
 /** Returns the record of an attempt's start. The attempt runs only after that is applied. */
 export function startRecord(
   { slot, operation }: Task,
-  attempt: number,
-  interrupted: boolean,
+  start: Pick<StepAttemptStarted, "attempt" | "interrupted" | "sagaKey">,
 ): Command {
-  return { type: "StepAttemptStarted", ...refOf(slot), key: operation.key, attempt, interrupted };
+  return { type: "StepAttemptStarted", ...refOf(slot), key: operation.key, ...start };
 }
 
 /** Returns what the outcome of a `startRecord` means for its attempt. */

@@ -40,7 +40,13 @@ import { outliveTerm, reattach, remoteAttempt, workerRecord } from "./long-attem
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import { RemoteAttempt, type RemoteAttemptEnd, type RemoteAttemptOwner } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { isInFailedSaga, parkingOf, whenExhausted } from "./step-parking.ts";
+import {
+  failsInDoubt,
+  isInFailedSaga,
+  missingSagaKey,
+  parkingOf,
+  whenExhausted,
+} from "./step-parking.ts";
 import { pauseRunOf } from "./step-pause.ts";
 import {
   hasStarted,
@@ -399,7 +405,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#becomeProposed(interruption(operation, next.interruptions));
     else if (next.type === "recordStart")
       this.#becomeRecordingStart(next.attempt, next.interrupted);
-    else if (needsRecord === true) this.#becomeRecordingStart(1, false);
+    else if (needsRecord === true || missingSagaKey(this, this.#work, this.#owner) !== undefined)
+      this.#becomeRecordingStart(1, false);
     else {
       // It does not wait for the commit, so that a held step starts before later ones.
       if (start === "markedNotStarted") this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
@@ -596,7 +603,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   #becomeRecordingStart(attempt: number, interrupted: boolean): void {
     this.#become("recordingStart");
     this.#owner.attemptStartRecorded(this);
-    this.#store(startRecord(this, attempt, interrupted), (outcome) => {
+    const sagaKey = missingSagaKey(this, this.#work, this.#owner);
+    this.#store(startRecord(this, { attempt, interrupted, sagaKey }), (outcome) => {
       const result = startResultOf(outcome);
       if (result === "termEnded") this.#becomeAbandoned();
       if (this.#state === "abandoned" || result === "paused") this.#owner.attemptSettled(this);
@@ -694,8 +702,23 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const calledAtMs = isLate ? this.operation.calledAt : undefined;
     // No spread, because this runs for every step.
     const { workflowId } = run;
+    const isOutcomeUnknown =
+      outcome.type === "failure"
+        ? failsInDoubt(this, this.#work, outcome.failure, this.#owner)
+        : undefined;
     this.#owner.propose(
-      { type: "Checkpoint", workflowId, runId, key, outcome, tookMs, calledAtMs, call, unparkedBy },
+      {
+        type: "Checkpoint",
+        workflowId,
+        runId,
+        key,
+        outcome,
+        tookMs,
+        calledAtMs,
+        call,
+        unparkedBy,
+        isOutcomeUnknown,
+      },
       this,
       this,
     );

@@ -47,13 +47,22 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   mutant("parking: forgotten at the end", "a run returns without its charge, and looks fine", {
     file: "src/machine/run-end.ts",
     original: "if (isParked ?? isInDoubt) (parked ??= []).push(operation.key);",
-    replacement: "",
+    replacement: "if (isParked ?? isInDoubt) continue;",
     test: parked("park: a run that ends with a parked step needs attention ($end)"),
+  }),
+  mutant("parking: a saga is forgotten", "a charge stands in a run that has timed out", {
+    file: "src/machine/run-end.ts",
+    original: 'status === "terminated" || status === "timedOut"',
+    replacement: 'status === "terminated"',
+    test: {
+      file: "test/scenarios/parked-sagas",
+      name: "a run that ends inside a saga needs attention ($end)",
+    },
   }),
   mutant("parking: forgotten at a timeout", "a charge that may stand is cancelled in silence", {
     file: "src/machine/parked.ts",
-    original: "?.isInDoubt !== true) return;",
-    replacement: "!== null) return;",
+    original: "?.isInDoubt) !== true) return;",
+    replacement: ") !== null) return;",
     test: parked(
       "park: a timeout cancels it, and is reported if it may have taken effect (saga: $inSaga)",
     ),

@@ -1,0 +1,135 @@
+/**
+ * Goal: where steps park, no charge of a saga stands without its order or its refund unless the run needs attention, and a healthy run
+ * needs none. Method: one node and three, in every mode.
+ */
+import { defineWorkflow, NonRetryableError, type StepOptions } from "raftwork";
+import { expect } from "vitest";
+import { owedTexts } from "../../src/view/status.ts";
+import type { Context } from "../support/workflows.ts";
+import { CALL_MODES, describeModes, openIn } from "./modes.ts";
+
+const PARK = { retry: { maximumAttempts: 1, whenExhausted: "park" } } as const;
+
+/** An order that charges, waits for a day in its saga, and then for another day. */
+function orderWith(log: string[], stepDefaults: StepOptions = PARK, isShipped = true) {
+  return defineWorkflow({ name: "w", version: 1, stepDefaults }, async (ctx) => {
+    const order = ctx.saga("order", async (saga) => {
+      await saga.saga("pay", (pay) =>
+        pay.step("charge", () => void log.push("charge"), {
+          compensate: () => void log.push("refund"),
+        }),
+      );
+      await saga.sleep("1d");
+      if (!isShipped) throw new Error("no carrier");
+    });
+    await order.catch(() => {});
+    await ctx.sleep("1d");
+  });
+}
+
+function parking(body: (ctx: Context) => Promise<unknown>) {
+  return defineWorkflow({ name: "w", version: 1, stepDefaults: PARK }, async (ctx) => body(ctx));
+}
+
+describeModes(CALL_MODES, (mode, test) => {
+  for (const end of ["terminate", "timeout"] as const) {
+    test(`a run that ends inside a saga needs attention (${end})`, async () => {
+      const workflow = orderWith([]);
+      await using runtime = await openIn(mode, [workflow]);
+      const options = { workflowId: "a", runTimeout: "2h" };
+      const run = await runtime.startWorkflow(workflow, undefined, options);
+      await runtime.sleep("1h");
+      await runtime.restart();
+      const open = await run.describe();
+      expect(open.needsLook).toBeNull();
+      expect(open.pendingOperations.map(({ kind }) => kind).toSorted()).toEqual([
+        "sleep",
+        "timeout",
+      ]);
+      await (end === "terminate" ? run.terminate() : runtime.sleep("2h"));
+      await runtime.restart();
+      const ended = await run.describe();
+      expect(ended).toMatchObject({ needsLook: "parked", leftParked: ["order#0/undo#0/"] });
+      expect(owedTexts(ended)).toEqual([expect.stringContaining("inside the saga order,")]);
+      await run.dismiss();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  test("a run that ends during the first step of a saga needs attention", async () => {
+    const workflow = parking((ctx) =>
+      ctx.saga("order", (saga) => saga.step("charge", () => runtime.sleep("1d"))),
+    );
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1s");
+    await run.terminate();
+    expect((await run.describe()).leftParked).toEqual(["order#0/undo#0/"]);
+  });
+
+  for (const isShipped of [true, false]) {
+    test(`a run that ends after its saga needs none (shipped: ${isShipped})`, async () => {
+      const workflow = orderWith([], PARK, isShipped);
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1h");
+      await runtime.restart();
+      await runtime.sleep("30h");
+      await run.terminate();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    });
+  }
+
+  test("a run whose steps do not park needs none", async () => {
+    const workflow = orderWith([], {});
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1h");
+    await run.terminate();
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+  });
+
+  for (const [after, parked] of [
+    ["1h", 1],
+    ["30h", 0],
+  ] as const) {
+    test(`a fork answers for the saga that it continues (terminated after ${after})`, async () => {
+      const log: string[] = [];
+      const workflow = orderWith(log);
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1h");
+      await run.terminate();
+      const charged = log.length;
+      const fork = await run.fork();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+      await runtime.sleep(after);
+      await fork.terminate();
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: parked, parked });
+      expect(log).toHaveLength(charged);
+    });
+  }
+
+  const hangUp = Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
+  for (const [name, error, options, leftParked] of [
+    ["a broken connection", hangUp, { semantics: "atMostOnce" }, ["order#0/step:charge#0"]],
+    ["a declined card", new NonRetryableError("declined"), {}, undefined],
+  ] as const) {
+    test(`a step that fails without parking is reported if it may have charged (${name})`, async () => {
+      const workflow = parking((ctx) =>
+        ctx
+          .saga("order", (saga) =>
+            saga.step("charge", () => Promise.reject(error), { ...options, compensate() {} }),
+          )
+          .catch(() => "sorry"),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      expect(await run.waitForCompletion()).toBe("sorry");
+      await runtime.restart();
+      // A killed leader may have lost an attempt.
+      if (leftParked !== undefined || mode.cluster?.kills !== true)
+        expect((await run.describe()).leftParked).toEqual(leftParked);
+    });
+  }
+});
