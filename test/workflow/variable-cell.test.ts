@@ -72,7 +72,8 @@ test.each([0, REPLAY_RULES])(
       const committed = () => modelOf(calls.filter(({ state }) => state === "committed"));
       const end = (call: Call, how: string): void => {
         const { work, hooks } = made[call.number - 1] ?? expect.unreachable();
-        const outcome = (work as { outcome: ValueOutcome }).outcome;
+        const { outcome: own } = work as { outcome: ValueOutcome | (() => ValueOutcome) };
+        const outcome = typeof own === "function" ? own() : own;
         const { number, isAppend } = call;
         const event = {
           index: events.length,

@@ -153,7 +153,8 @@ export type OperationWork =
   /** With a request id, this is the result of that update. */
   | {
       readonly type: "assign";
-      readonly outcome: Outcome;
+      /** An append is encoded only if somebody asks. */
+      readonly outcome: Outcome | (() => Outcome);
       readonly requestId?: Uint8Array | undefined;
       /** For an append: returns the outcome that assigns the whole list instead. */
       readonly whole?: () => Outcome;
@@ -187,8 +188,6 @@ export interface OperationHooks {
   readonly failed?: (failure: Failure, operation: Operation) => void;
   /** The operation is cancelled. */
   readonly cancelled?: () => void;
-  /** The payload that the caller expects to be committed, with the value that `map` then gets. */
-  readonly prepared?: Prepared | undefined;
 }
 
 export interface OperationOptions {
@@ -447,7 +446,7 @@ export class Operation {
   }
 
   #decode(payload: Uint8Array): unknown {
-    const prepared = this.#prepared ?? this.#hooks?.prepared ?? null;
+    const prepared = this.#prepared;
     if (prepared !== null && sameBytes(prepared.payload, payload)) {
       this.#prepared = null;
       return prepared.value;

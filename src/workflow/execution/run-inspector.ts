@@ -62,7 +62,11 @@ export class RunInspector {
     if (!this.#verifies || work.type !== "assign") return;
     // Other code, or an upgrade, has recorded a whole list where this code appends, or the reverse.
     if (committed.type === "value" && !!committed.isAppend !== (work.whole !== undefined)) return;
-    this.#compare(key, work.outcome, committed);
+    this.#compare(
+      key,
+      typeof work.outcome === "function" ? work.outcome() : work.outcome,
+      committed,
+    );
   }
 
   /** Compares how the function ended here with the run's last event. */

@@ -101,8 +101,8 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
     if (work.type === "timer") {
       this.owner.propose({ type: "TimerSet", ...ref, key, due: work.due }, this, this);
     } else if (work.type === "assign") {
-      const whole = this.owner.knownLevel < LEVELS.appends ? work.whole?.() : undefined;
-      const outcome = checkedOutcome(this.operation, whole ?? work.outcome);
+      const own = (this.owner.knownLevel < LEVELS.appends && work.whole) || work.outcome;
+      const outcome = checkedOutcome(this.operation, typeof own === "function" ? own() : own);
       const { requestId } = work;
       const command =
         requestId === undefined

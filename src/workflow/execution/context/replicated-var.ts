@@ -7,7 +7,6 @@
  *
  * The committed outcome says whether it is an append. So code may change between `update` and `append` under an open run.
  */
-import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
 import { describeValue, optionsObject } from "../../../api/options.ts";
@@ -16,18 +15,13 @@ import { PAYLOAD_LIMIT_MAX } from "../../../model/base/limits.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import type { Outcome, ValueOutcome } from "../../../model/commands/command.ts";
 import { failureOf } from "../../../model/failure.ts";
-import {
-  decodePayload,
-  encodeChecked,
-  encodePayload,
-  withoutTypes,
-} from "../../../model/values/payload-codec.ts";
+import { decodePayload, encodePayload, withoutTypes } from "../../../model/values/payload-codec.ts";
+import { NOT_PLAIN, plainCopy } from "../../../model/values/payload-walk.ts";
 import { findType } from "../../../model/values/value-types.ts";
-import type { VariablePart } from "../../../model/variable-value.ts";
-import { addAssignment, itemsOf } from "../../../util/assignments.ts";
+import { type Assignment, addAssignment, itemsOf } from "../../../util/assignments.ts";
 import { ownCopy } from "../../../util/slab.ts";
 import { GrowthWatch } from "../growth-watch.ts";
-import type { OperationHooks, OperationWork, Prepared } from "../operation.ts";
+import type { OperationHooks, OperationWork } from "../operation.ts";
 import { countedAs } from "../scope.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 
@@ -54,9 +48,11 @@ const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
 
 /** An assignment, with what reads have decoded of it. */
-interface Part extends VariablePart {
+interface Part extends Assignment {
+  /** Null for a pending append of plain items, which `copy` has. */
+  payload: Uint8Array | null;
   decoded?: Decoded | undefined;
-  /** A copy that no reader has seen. */
+  /** A copy that no reader can have changed. */
   copy?: unknown;
 }
 
@@ -91,8 +87,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const [first] = parts;
     if (first === undefined || parts.length > 1) return (this.#list ?? this.#readList(parts)) as T;
     // Dates, maps and typed arrays cannot be frozen, so each read returns a new copy.
-    if (first.payload[0] === PLAIN_JSON) return this.#read(first) as T;
-    return deepFreeze(decodePayload(first.payload, this.#name), []) as T;
+    if (first.payload?.[0] === PLAIN_JSON) return this.#read(first) as T;
+    return deepFreeze(this.#decode(first), []) as T;
   }
 
   set(value: T): Promise<void> {
@@ -145,19 +141,18 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assign(value: unknown, call: "set" | "update" | "append"): Promise<unknown> {
     const outlivesCancel = this.#options.rules.readsOwnAssignments;
     const isAppend = call === "append";
-    const prepared = isAppend ? this.#checked(value) : undefined;
-    const outcome: Outcome = prepared
-      ? { type: "value", payload: prepared.payload }
-      : this.encode(value);
+    this.#assignments += 1;
+    const number = this.#assignments;
+    // A replay and a follower need not encode plain items.
+    const copy = isAppend ? snapshotOf(value, this.#options.limitBytes) : NOT_PLAIN;
+    const outcome = copy === NOT_PLAIN ? this.encode(value) : null;
     const anyLimit = this.#options.rules.recordsSizeRefusals ? PAYLOAD_LIMIT_MAX : Infinity;
     // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
     const own =
-      outcome.type === "failure" && outlivesCancel ? this.encode(value, anyLimit) : outcome;
-    this.#assignments += 1;
-    const number = this.#assignments;
-    const copy = prepared?.value;
-    const made =
-      own.type === "value" ? { number, isAppend, payload: ownCopy(own.payload), copy } : null;
+      outcome?.type === "failure" && outlivesCancel ? this.encode(value, anyLimit) : outcome;
+    let made: Part | null = null;
+    if (own === null) made = { number, isAppend, payload: null, copy };
+    else if (own.type === "value") made = { number, isAppend, payload: ownCopy(own.payload) };
     // Added before the operation is created, because a cancelled scope reverts it at once.
     if (made !== null) {
       addAssignment(this.#parts(), made);
@@ -168,36 +163,34 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       if (made !== null && this.#pending.delete(made)) this.#changed();
     };
     const map = (decoded: unknown, committed: ValueOutcome): unknown => {
-      this.#consume(number, made, committed);
+      this.#consume(number, made, committed, decoded);
       if (call !== "update") return undefined;
       return committed.isAppend ? this.#copyOf(this.#through(number)) : decoded;
     };
-    const hooks = { map, failed: revert, cancelled: revert, prepared };
-    if (!isAppend || outcome.type === "failure")
+    const hooks = { map, failed: revert, cancelled: revert };
+    if (outcome !== null && (!isAppend || outcome.type === "failure"))
       return this.#options.assign({ type: "assign", outcome, outlivesCancel }, hooks);
+    const items = (): Outcome => {
+      const encoded = outcome ?? this.encode(copy);
+      return encoded.type === "value" ? { ...encoded, isAppend: true } : encoded;
+    };
     // If a later assignment has replaced the list, no reader looks at this one.
     const whole = (): Outcome =>
       this.encode(withoutTypes(() => this.#copyOf(this.#through(number))));
-    const work = { outcome: { ...outcome, isAppend }, whole, outlivesCancel };
-    return this.#options.assign({ type: "assign", ...work }, hooks);
-  }
-
-  /** Encodes the items of an append with a copy, so that a replay need not decode them. Undefined if `encode` has to say why not. */
-  #checked(items: unknown): Prepared | undefined {
-    try {
-      const checked = encodeChecked(items, { field: "", limitBytes: this.#options.limitBytes });
-      return checked.lacksType ? undefined : checked;
-    } catch {
-      return undefined;
-    }
+    return this.#options.assign({ type: "assign", outcome: items, whole, outlivesCancel }, hooks);
   }
 
   /** The committed outcome wins, even if this node made another one because of different limits or non-deterministic code. */
-  #consume(number: number, made: Part | null, { payload, isAppend }: ValueOutcome): void {
+  #consume(number: number, made: Part | null, committed: ValueOutcome, decoded: unknown): void {
+    const { payload, isAppend } = committed;
     if (made !== null) this.#pending.delete(made);
-    if (isAppend && made?.isAppend && Buffer.compare(made.payload, payload) === 0) {
+    if (isAppend && made?.isAppend) {
+      // In place, because collecting the parts again would take time for each of them.
+      made.payload = ownCopy(payload);
+      made.copy = decoded;
+      made.decoded = undefined;
       addAssignment(this.#consumed, made);
-      if (!this.#options.rules.readsOwnAssignments) this.#list = null;
+      this.#list = null;
       return;
     }
     addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
@@ -227,8 +220,12 @@ export class VariableCell<T> implements ReplicatedVar<T> {
 
   /** Returns a copy of the whole value that the caller may change. */
   #copyOf(parts: readonly Part[]): unknown {
-    const values = parts.map(({ payload }) => decodePayload(payload, this.#name));
+    const values = parts.map((part) => this.#decode(part));
     return values.length === 1 ? values[0] : values.flatMap(itemsOf);
+  }
+
+  #decode({ payload, copy }: Part): unknown {
+    return payload === null ? plainCopy(copy, Infinity) : decodePayload(payload, this.#name);
   }
 
   #readList(parts: readonly Part[]): unknown[] {
@@ -248,8 +245,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const { decoded } = part;
     if (decoded?.dates.every(({ date, time }) => date.getTime() === time)) return decoded.value;
     const mutable: object[] = [];
-    const value = deepFreeze(part.copy ?? decodePayload(part.payload, this.#name), mutable);
-    part.copy = undefined;
+    const value = deepFreeze(part.copy ?? this.#decode(part), mutable);
+    if (mutable.length > 0) part.copy = undefined;
     const dates = mutable.filter(types.isDate).map((date) => ({ date, time: date.getTime() }));
     part.decoded = dates.length === mutable.length ? { value, dates } : undefined;
     return value;
@@ -300,6 +297,15 @@ export function openVariable<T>(
   };
   const { promise } = calls.create(base, { name, work, hooks: { map, failed } });
   return promise as Promise<ReplicatedVar<T>>;
+}
+
+/** Copies plain items. Returns NOT_PLAIN if they have to be encoded, which also reports what is wrong with them. */
+function snapshotOf(items: unknown, limitBytes: number): unknown {
+  try {
+    return plainCopy(items, limitBytes);
+  } catch {
+    return NOT_PLAIN;
+  }
 }
 
 /** Freezes a decoded value, and adds the objects that can still be changed to `mutable`. */
