@@ -76,8 +76,14 @@ export interface RunSummary {
   readonly owes?: "compensation" | "parked" | "messages" | undefined;
   /** When the run was dismissed, and the reason, which may be empty. Absent for all other runs. */
   readonly dismissal?: { readonly at: number; readonly reason: string } | undefined;
-  /** Number of a graph's dead letters, and the node of the first. Absent if there are none. */
-  readonly deadLetters?: { readonly count: number; readonly nodeName: string } | undefined;
+  /** Number of a graph's dead letters, and the `nodeName` and `needsChoice` of the first. Absent if there are none. */
+  readonly deadLetters?:
+    | {
+        readonly count: number;
+        readonly nodeName: string;
+        readonly needsChoice?: boolean | undefined;
+      }
+    | undefined;
   readonly startedAt: number;
   /** Time at which the run ended; null while it is open. */
   readonly closedAt: number | null;
@@ -183,6 +189,8 @@ export interface GraphWait {
 export interface DeadLetter {
   /** True for a `flow` node, which a retry starts over. */
   readonly isFlow?: boolean | undefined;
+  /** True if its last retry could not tell whether an earlier child still counts. The next one needs the option `children`. */
+  readonly needsChoice?: boolean | undefined;
   /** Node name and a counter, such as `ocr#3`. */
   readonly id: string;
   readonly nodeName: string;

@@ -423,7 +423,7 @@ export interface GraphRun<State>
    * counts. `children` then decides: `"resume"` uses that child's result, and `"restart"` starts it again. Without such a failure, `"restart"`
    * starts all completed children again.
    *
-   * @throws {InvalidArgumentError} for an id that the run never had.
+   * @throws {InvalidArgumentError} for an id that the run never had, and for `children` unless it is a `flow` node in a run from 0.5.0 on.
    */
   retryNode(id: string, options?: { children?: "resume" | "restart" | undefined }): Promise<void>;
   /** Removes a dead letter or a waiting node from the run. @throws {InvalidArgumentError} for a running node, or an id that the run never had. */

@@ -26,7 +26,7 @@ import { withCallerStack } from "./caller-stack.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import type { HistoryEvent, JsonObject, ReadOptions, RunDescription } from "./description.ts";
 import { messageInput, signalRequest } from "./message-requests.ts";
-import { checkFlag, describeValue, optionsObject } from "./options.ts";
+import { checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
 import {
   type CallOptions,
   type DescribeOptions,
@@ -36,6 +36,7 @@ import {
   type SignalOptions,
   type StartUpdateOptions,
   type WaitOptions,
+  type WorkflowRun,
 } from "./run.ts";
 import type {
   CallBounds,
@@ -211,10 +212,16 @@ export class RunHandle {
     await this.#dependencies.service.resume(this.#target, this.#bounds("resume", checked));
   }
 
-  async retry(options?: { step?: string | undefined } & CallOptions): Promise<void> {
-    const { step, ...checked } = optionsObject("retry", options, { known: ["step", ...CALL_KEYS] });
+  async retry(options?: Parameters<WorkflowRun["retry"]>[0]): Promise<void> {
+    const known = ["step", "children", ...CALL_KEYS];
+    const { step, children, ...checked } = optionsObject("retry", options, { known });
+    oneOf("retry.children", children, ["resume", "restart"]);
+    if (step !== undefined && children !== undefined) {
+      const expected = "left out if step is set";
+      throw new InvalidArgumentError({ field: "retry.children", expected, found: `"${children}"` });
+    }
     if (step !== undefined) return this.#settleStep("retry", { step, action: "retry" }, checked);
-    await this.#dependencies.service.retry(this.#target, this.#bounds("retry", checked));
+    await this.#dependencies.service.retry(this.#target, children, this.#bounds("retry", checked));
   }
 
   async completeStep(step: string, value?: unknown, options?: CallOptions): Promise<void> {

@@ -329,6 +329,8 @@ export interface WorkflowRun<
    * They get fresh attempts, with the same idempotency keys. With `step`, a name or a key, it retries only that step. If the run is blocked
    * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
    * other runs, or for a run paused with `pause`.
+   * With `children`, retries only the dead letters that ask for it: `"resume"` uses the results of earlier children, `"restart"` repeats them.
+   * @throws {InvalidArgumentError} for `children` if no dead letter asks for it, or together with `step`.
    * @throws {StepNotParkedError} if `step` is neither parked nor waiting for a retry, or if the run is paused and has a parked step.
    * @throws {ForkMismatchError} if the run is a blocked fork, and the replay blocks it again.
    * @throws {WorkflowNotFoundError} if the run does not exist.
@@ -339,7 +341,12 @@ export interface WorkflowRun<
    * if (waitingFor === "blocked") await run.retry();
    * ```
    */
-  retry(options?: { step?: string | undefined } & CallOptions): Promise<void>;
+  retry(
+    options?: {
+      step?: string | undefined;
+      children?: "resume" | "restart" | undefined;
+    } & CallOptions,
+  ): Promise<void>;
   /**
    * Says that the effect of a parked step has happened. The step returns `value`, and in a saga its compensation gets it. `step` is its name,
    * or its key if several have that name.

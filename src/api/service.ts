@@ -301,8 +301,8 @@ export interface WorkflowService {
   settlePromise(promiseId: string, outcome: Outcome, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   describe(target: RunTarget, bounds: ReadBounds): Promise<DescribedRun>;
-  /** Retries steps that wait for a retry, and the run if it is blocked on the node that gets the call. @throws {WorkflowNotFoundError} */
-  retry(target: RunTarget, bounds: CallBounds): Promise<void>;
+  /** See `WorkflowRun.retry`. A blocked run is replayed on the node that gets the call. @throws {WorkflowNotFoundError} */
+  retry(target: RunTarget, children: ForkRequest["children"], bounds: CallBounds): Promise<void>;
   settleStep(target: RunTarget, request: StepRequest, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer>;

@@ -185,8 +185,12 @@ export class RemoteService implements api.WorkflowService {
     return this.#change({ ...runCall(target, "resume"), body: {} }, bounds);
   }
 
-  retry(target: api.RunTarget, bounds: api.CallBounds): Promise<void> {
-    return this.#change({ ...runCall(target, "retry"), body: {} }, bounds);
+  retry(
+    target: api.RunTarget,
+    children: string | undefined,
+    bounds: api.CallBounds,
+  ): Promise<void> {
+    return this.#change({ ...runCall(target, "retry"), body: { children } }, bounds);
   }
 
   settleStep(

@@ -1,7 +1,7 @@
 /** The items of a graph run, and the order in which they start: joins, priorities, concurrency limits and `canStart`. */
 import type { ReplayRules } from "../model/base/replay-rules.ts";
-import type { ChildrenChoice } from "../workflow/execution/node-children.ts";
-import type { NodeKeys } from "../workflow/execution/retried-keys.ts";
+import { type ChildrenChoice, isRefusal } from "../workflow/execution/node-children.ts";
+import { childrenIn, type NodeKeys } from "../workflow/execution/retried-keys.ts";
 import type { NextItem } from "./outcome.ts";
 
 /** One instance of a node in a run: pending, running, or permanently failed. */
@@ -32,14 +32,21 @@ export interface Item {
 /** A call of `retryNode`. */
 export interface Retry extends Pick<Item, "children"> {
   readonly id: string;
+  /** True if the retry applies only while the dead letter needs a choice. Another retry may have come first. */
+  readonly isAnswer?: boolean;
+}
+
+/** True for a dead letter whose last retry was refused for lack of the option `children`. */
+export function needsChoice({ keys, error }: Item): boolean {
+  return isRefusal(childrenIn(keys), error);
 }
 
 /** Reads the payload of the signal `retryNode`: an id, or an id with a choice. Anything else is the id of no node. */
 export function retryOf(payload: unknown, rules: ReplayRules): Retry {
-  const { id, children } = Object(payload) as Record<string, unknown>;
+  const { id, children, isAnswer } = Object(payload) as Record<string, unknown>;
   const isChoice = children === "resume" || children === "restart";
   return isChoice && rules.keepsRetriedWork
-    ? { id: id as string, children }
+    ? { id: id as string, children, isAnswer: isAnswer === true }
     : { id: payload as string };
 }
 

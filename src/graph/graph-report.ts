@@ -7,7 +7,7 @@ import { encodePayload } from "../model/values/payload-codec.ts";
 import { operationName } from "../view/operation-name.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import type { GraphChanges } from "./graph-changes.ts";
-import type { Item, Joins } from "./graph-items.ts";
+import { type Item, type Joins, needsChoice } from "./graph-items.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import type { NextItem } from "./outcome.ts";
@@ -98,10 +98,14 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
     const found = run.changes.find(at, run.state.value);
     return typeof found === "number" ? found : fitted(found, run);
   });
-  ctx.onQuery(GRAPH_QUERIES.item, (id: unknown) => {
+  ctx.onQuery(GRAPH_QUERIES.item, (payload: unknown) => {
+    const { id = payload, children } = Object(payload) as Record<string, unknown>;
+    const item = run.items.get(String(id));
+    if (item && children && !(run.isFlow(item) && run.support.rules.keepsRetriedWork))
+      return "takesNoChoice";
     const [, name = "", count] = /^(.*)#(0|[1-9]\d*)$/s.exec(String(id)) ?? [];
     const hasExisted = Number(count) < (run.counts.get(name) ?? 0);
-    return run.items.get(String(id))?.state ?? (hasExisted ? "ended" : "unknown");
+    return item?.state ?? (hasExisted ? "ended" : "unknown");
   });
   // The n-th entry with a name belongs to the n-th step or scope of that name in the history.
   ctx.onQuery<string, number>(GRAPH_QUERIES.configs, (from) =>
@@ -168,10 +172,12 @@ export function deadItems(items: Reported["items"]): Item[] {
 }
 
 /** Describes a dead letter. Its error is that of the node, without the words that the failure of a step adds. */
-export function deadLetterOf({ id, next: { nodeName, config }, error }: Item): DeadLetter {
+export function deadLetterOf(item: Item): DeadLetter {
+  const { id, next, error } = item;
   const own = (error ?? "").replace(/^Step ".*?" failed after \d+ attempts?: /, "");
   const lastError = own.slice(0, ERROR_CHARACTERS_MAX);
-  return { id, nodeName, config: configText(config), lastError };
+  const letter = { id, nodeName: next.nodeName, config: configText(next.config), lastError };
+  return needsChoice(item) ? { ...letter, needsChoice: true } : letter;
 }
 
 /** Groups the waiting nodes by name and reason. */

@@ -44,7 +44,9 @@ async function steer(
   payload: unknown = id,
 ): Promise<void> {
   // A run that cannot answer, such as one that is still queued, accepts signals all the same.
-  const state = await run.query(GRAPH_QUERIES.item, id).catch(() => null);
+  const state = await run.query(GRAPH_QUERIES.item, payload).catch(() => null);
+  if (state === "takesNoChoice")
+    refuse(`${name}: id`, "that of a flow node in a run from 0.5.0 on, if children is set", id);
   const isRefused = state === "unknown" || (state === "running" && name === "discardNode");
   if (isRefused && (await run.describe()).status === "running") {
     const expected = state === "unknown" ? "of this run, such as ocr#3" : "that is not running";

@@ -18,7 +18,7 @@ import { caught, type Logger } from "../util/logger.ts";
 import type { GraphSupport } from "../workflow/execution/context/graph-support.ts";
 import { type Done, undoByRules1 } from "./done.ts";
 import { GraphChanges } from "./graph-changes.ts";
-import { type Item, Joins, ReadyItems, type Retry, retryOf } from "./graph-items.ts";
+import { type Item, Joins, needsChoice, ReadyItems, type Retry, retryOf } from "./graph-items.ts";
 import { type AnyGraphNode, type GraphPlan, verdictOf } from "./graph-plan.ts";
 import {
   answerFor,
@@ -740,9 +740,10 @@ export class Interpreter {
   }
 
   /** Retries a dead letter, or starts a delayed node at once. */
-  #retry({ id, children }: Retry): void {
+  #retry({ id, children, isAnswer }: Retry): void {
     const item = this.#items.get(id);
-    if (item?.state === "dead" || item?.state === "delayed") {
+    const isWaiting = item?.state === "dead" || item?.state === "delayed";
+    if (isWaiting && (!isAnswer || needsChoice(item))) {
       item.error = null;
       if (children !== item.children) item.children = children;
       this.#noteDeadLetters();

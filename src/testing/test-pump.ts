@@ -221,7 +221,7 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
       during((service) => service.settlePromise(promiseId, outcome, bounds)),
     query: (target, request, bounds) => during((service) => service.query(target, request, bounds)),
     describe: (target, bounds) => during((service) => service.describe(target, bounds)),
-    retry: (target, bounds) => during((service) => service.retry(target, bounds)),
+    retry: (...call) => during((service) => service.retry(...call)),
     settleStep: (target, request, bounds) =>
       during((service) => service.settleStep(target, request, bounds)),
     events: (target, request, bounds) =>

@@ -17,6 +17,8 @@ export interface CauseAnswer {
   readonly parents: number;
   /** Absent if none of the runs owes anything. */
   readonly owing?: Owing | undefined;
+  /** True if it has dead letters whose retry needs `children`. */
+  readonly needsChoice?: boolean | undefined;
   /** Null unless the runs have failed. */
   readonly firstFailedAt: number | null;
   readonly lastFailedAt: number | null;
@@ -38,7 +40,7 @@ export interface BulkRequest {
   readonly reason?: string | undefined;
   /** Only for `dismiss` and `delete`: do not skip the failed runs that owe something. @defaultValue false */
   readonly includeOwing?: boolean | undefined;
-  /** Only for `fork`: "resume" forks failed and terminated children too. */
+  /** For `fork`, "resume" forks failed and terminated children too. A `retry` with it acts only on dead letters that need this choice. */
   readonly children?: "restart" | "resume" | undefined;
   /** Only for `fork`: whether the steps after the failure keep their results or run again. */
   readonly afterFailure?: "keep" | "repeat" | undefined;

@@ -155,7 +155,9 @@ const rowEntries = {
   rootCause: nullableText,
   owes: v.optional(v.picklist(["compensation", "parked", "messages"])),
   dismissal: v.optional(v.object({ at: v.number(), reason: v.string() })),
-  deadLetters: v.optional(v.object({ count: v.number(), nodeName: v.string() })),
+  deadLetters: v.optional(
+    v.object({ count: v.number(), nodeName: v.string(), needsChoice: v.optional(v.boolean()) }),
+  ),
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
   match: v.optional(
@@ -209,7 +211,7 @@ const graphWait = v.object({
 });
 const deadLetter = v.object({
   ...v.entriesFromList(["id", "nodeName", "config", "lastError"], v.string()),
-  isFlow: v.optional(v.boolean()),
+  ...v.entriesFromList(["isFlow", "needsChoice"], v.optional(v.boolean())),
 });
 
 /** `GET /runs/{id}`. */

@@ -95,6 +95,11 @@ export const texts: v.GenericSchema<string | string[] | undefined, readonly stri
     ),
   );
 
+/** The option `children` of forks and retries. */
+export const childrenChoice: v.GenericSchema<"restart" | "resume" | undefined> = v.optional(
+  v.picklist(["restart", "resume"], "Expected restart or resume"),
+);
+
 /** The option `afterFailure` of forks. */
 export const afterFailure: v.GenericSchema<"keep" | "repeat" | undefined> = v.optional(
   v.picklist(["keep", "repeat"], "Expected keep or repeat"),

@@ -67,6 +67,7 @@ export class BulkOperations {
       !isOver &&
       request.do === body.do &&
       request.filter.cause === body.filter.cause &&
+      (body.do === "fork" || request.children === body.children) &&
       request.afterFailure === body.afterFailure &&
       request.includeOwing === body.includeOwing;
     const known = this.#all.get(id) ?? this.list().find(isSame);
@@ -172,7 +173,7 @@ export class BulkOperation {
         const fork = await run.fork({ queued: true, children, afterFailure });
         this.#open.add({ ...name, runNumber: fork.runNumber ?? 0, historyLength: 0 });
       } else if (action === "retry") {
-        await run.retry();
+        await run.retry({ children });
         // A retry adds one event. A run that is blocked again adds none.
         this.#open.add({ ...name, historyLength: needsLook === "blocked" ? 0 : historyLength + 1 });
       } else if (action === "dismiss")
@@ -217,13 +218,14 @@ export class BulkOperation {
   /** Retries or discards those dead letters of a run that have the cause. */
   async #settle(run: RunStatusSummary, { node, auditRun }: BulkCall): Promise<void> {
     const { workflowId, runNumber, workflowName, historyLength } = run;
-    const { do: action, filter } = this.request;
+    const { do: action, filter, children } = this.request;
     const matches = ({ nodeName: step, lastError: error }: DeadLetter): boolean =>
       hasCause({ reason: "deadLetter", workflowName, step, error }, filter.cause);
     const target = { workflowId, runNumber };
+    const { calls } = node.core.group;
     const count =
       action === "retry" || action === "discard"
-        ? await settleDeadLetters(node.core.group.calls, { target, action, matches }, node.bounds())
+        ? await settleDeadLetters(calls, { target, action, matches, children }, node.bounds())
         : 0;
     this.#counts[count === 0 ? "skipped" : "done"] += 1;
     if (count === 0) return;

@@ -10,7 +10,7 @@ import { runPosition } from "../../model/state/state-keys.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { BulkAnswer, BulkRequest } from "../../view/causes.ts";
 import { asOf as asOfSchema } from "../base/answer-schemas.ts";
-import { afterFailure, consistency } from "../base/query-schemas.ts";
+import { afterFailure, childrenChoice, consistency } from "../base/query-schemas.ts";
 import { firstOf, type ListedName } from "../stats/causes.ts";
 import type { BulkOperation } from "./bulk-operations.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
@@ -35,12 +35,12 @@ const bulkBody: v.GenericSchema<unknown, BulkRequest> = v.pipe(
     ),
     reason: v.optional(v.string()),
     includeOwing: v.optional(v.boolean()),
-    children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+    children: childrenChoice,
     afterFailure,
   }),
   v.check(
-    (body) => body.do === "fork" || body.children === undefined,
-    "Expected children only with fork",
+    (body) => body.do === "fork" || body.do === "retry" || body.children === undefined,
+    "Expected children only with fork or retry",
   ),
   v.check(
     (body) => body.do === "fork" || body.afterFailure === undefined,
@@ -95,6 +95,7 @@ const causeAnswer = v.object({
   reason: v.nullable(v.picklist(REASONS)),
   count: number,
   parents: number,
+  needsChoice: v.optional(v.boolean()),
   owing: v.optional(v.object({ compensation: number, parked: number, messages: number })),
   firstFailedAt: v.nullable(number),
   lastFailedAt: v.nullable(number),

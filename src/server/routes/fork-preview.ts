@@ -12,7 +12,7 @@ import { isChildKey } from "../../model/base/operation-key.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../../view/fork-preview.ts";
 import { operationName, rowName } from "../../view/operation-name.ts";
-import { afterFailure, runSelection } from "../base/query-schemas.ts";
+import { afterFailure, childrenChoice, runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { answeringParent } from "./bulk-operations.ts";
 import { causeId, checkCauseVisible } from "./causes.ts";
@@ -84,7 +84,7 @@ const manyBody = v.pipe(
   v.strictObject({
     cause: v.optional(causeId),
     runs: v.optional(v.array(runName)),
-    children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+    children: childrenChoice,
     afterFailure,
   }),
   v.check(

@@ -28,7 +28,13 @@ import { decodeInput, shownValue, type ValueView } from "../../http/values.ts";
 import { decodePayload, decodeWithoutTypes } from "../../model/values/payload-codec.ts";
 import { letterRequestId, settleDeadLetters } from "../../workflow/calls/dead-letters.ts";
 import { messageAnswer, startedAnswer, value } from "../base/answer-schemas.ts";
-import { afterFailure, consistency, runSelection as query, wait } from "../base/query-schemas.ts";
+import {
+  afterFailure,
+  childrenChoice,
+  consistency,
+  runSelection as query,
+  wait,
+} from "../base/query-schemas.ts";
 import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
 import { type RunSelection, targetOf } from "./run-reads.ts";
 
@@ -84,12 +90,12 @@ export const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject
   input: v.optional(value),
   keepSignals: v.optional(v.boolean()),
   queued: v.optional(v.boolean()),
-  children: v.optional(v.picklist(["restart", "resume"], "Expected restart or resume")),
+  children: childrenChoice,
   afterFailure,
 });
 
 type RunCall<Body> = RouteCall<RunSelection, Body>;
-type NodeBody = { readonly node?: string | undefined };
+type NodeBody = { readonly node?: string | undefined } & Pick<ForkRunRequest, "children">;
 
 /** The routes that start, change or query runs. */
 export const runCalls: readonly Route[] = [
@@ -217,13 +223,13 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/retry",
     role: "operate",
     summary:
-      "Immediately retries a run's parked and waiting steps and dead letters, or the run itself if it is blocked on this node; with `node`, one dead letter",
+      "Immediately retries a run's parked and waiting steps and dead letters, or the run itself if it is blocked on this node; with `node`, one dead letter; with `children`, only dead letters that need that choice",
     idempotencyKey: ONCE,
     query,
-    body: nodeBody,
+    body: v.strictObject({ node: v.optional(v.string()), children: childrenChoice }),
     answers: { 204: null },
     handle: async (call) =>
-      done(call.body.node === undefined ? runOf(call).retry() : settle(call, "retry")),
+      done(Object.keys(call.body).length === 0 ? runOf(call).retry() : settle(call, "retry")),
   }),
   route({
     ...STEP_ROUTE,
@@ -399,7 +405,7 @@ async function firstInput(call: RunCall<unknown>): Promise<unknown> {
 async function settle(call: RunCall<NodeBody>, action: "retry" | "discard"): Promise<void> {
   const { node, body, requestId } = call;
   const matches = ({ id }: { id: string }): boolean => id === (body.node ?? id);
-  const request = { target: targetOf(call), action, matches };
+  const request = { target: targetOf(call), action, matches, children: body.children };
   const bounds = { ...node.bounds(), requestId: requestId ?? undefined };
   const { calls } = node.core.group;
   if (requestId !== null) {

@@ -39,6 +39,7 @@ interface Member extends ListedName {
   /** Workflow id of the child whose error ended this run. */
   readonly child: string | null;
   readonly owes: RunSummary["owes"];
+  readonly needsChoice?: boolean | undefined;
 }
 
 /** A cause and its runs. */
@@ -272,6 +273,7 @@ function otherMember({ core }: ServedNode, name: RunName): Member | null {
     step: nodeName ?? (key === undefined ? null : operationName(key).name),
     child: null,
     owes: run.owes,
+    needsChoice: reason === "deadLetter" && run.deadLetters?.needsChoice,
     error: shortened(run.rootCause ?? ""),
   };
 }
@@ -376,6 +378,7 @@ function causeOf(group: Group, areHidden: boolean): Cause {
     count: runs.length,
     parents,
     owing: countOwing(runs),
+    ...(runs.some(({ needsChoice }) => needsChoice) && { needsChoice: true }),
     firstFailedAt: isFailed ? group.firstFailedAt : null,
     lastFailedAt: isFailed ? group.lastFailedAt : null,
     newestWorkflowId: newest.workflowId,

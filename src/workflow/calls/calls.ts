@@ -382,7 +382,9 @@ export class GroupCalls implements WorkflowService {
     return { ...run, pendingOperations: await this.queries.withWaits(run, bounds) };
   }
 
-  async retry(target: RunTarget, bounds: CallBounds): Promise<void> {
+  async retry(...[target, children, bounds]: Parameters<WorkflowService["retry"]>): Promise<void> {
+    const letters = { target, action: "retry", children } as const;
+    if (children) return void (await settleDeadLetters(this, letters, bounds));
     await this.#caughtUp(bounds);
     const { engine, reader } = this.#options;
     const run = this.#find(target);
@@ -403,7 +405,7 @@ export class GroupCalls implements WorkflowService {
     const isGraph = engine.runStatus.isGraph(run) || reader.statusSummary(run)?.deadLetters;
     if (!isGraph || run.status !== "running") return;
     if ((await engine.runStatus.inspect(run)).waitingFor === "blocked") return;
-    await settleDeadLetters(this, { target, action: "retry" }, bounds);
+    await settleDeadLetters(this, letters, bounds);
   }
 
   settleStep(target: RunTarget, request: StepRequest, bounds: CallBounds): Promise<void> {

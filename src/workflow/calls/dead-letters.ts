@@ -2,7 +2,7 @@
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
 import type { CallBounds, RunTarget, WorkflowService } from "../../api/service.ts";
-import { HandlerNotFoundError } from "../../errors/index.ts";
+import { HandlerNotFoundError, InvalidArgumentError } from "../../errors/index.ts";
 import { GRAPH_QUERIES } from "../../model/base/names.ts";
 import { rulesOf } from "../../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
@@ -11,6 +11,7 @@ import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { isRecordedAsSuspended } from "../cache/eviction.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import { signalRequestId } from "../execution/context/send-ids.ts";
+import type { ChildrenChoice } from "../execution/node-children.ts";
 import { readStart } from "../leader/run-ends.ts";
 
 const CONCURRENCY = 16;
@@ -21,12 +22,14 @@ export interface DeadLetterRequest {
   readonly action: "retry" | "discard";
   /** @defaultValue all */
   readonly matches?: ((letter: DeadLetter) => boolean) | undefined;
+  /** Limits a retry to the dead letters that need this choice. For others, `restart` would repeat all completed children. */
+  readonly children?: ChildrenChoice | undefined;
 }
 
-/** Sends a signal for each dead letter, which a run of any replay rules understands. Resolves with their number. */
+/** Sends a signal for each dead letter, and resolves with their number. @throws {InvalidArgumentError} if none needs `children`. */
 export async function settleDeadLetters(
   calls: Pick<WorkflowService, "query" | "signal">,
-  { target, action, matches = () => true }: DeadLetterRequest,
+  { target, action, children, matches = () => true }: DeadLetterRequest,
   bounds: CallBounds,
 ): Promise<number> {
   const encoded = (value: unknown): Uint8Array =>
@@ -43,9 +46,15 @@ export async function settleDeadLetters(
     // The run is no graph, or has not started executing.
     if (!(error instanceof HandlerNotFoundError)) throw error;
   }
-  const chosen = all.filter(matches);
+  const chosen = all.filter((letter) => matches(letter) && (!children || letter.needsChoice));
+  if (children && chosen.length === 0) {
+    const expected = "set only for a dead letter whose error asks for it";
+    const found = `"${children}", but no selected dead letter does; retry without children`;
+    throw new InvalidArgumentError({ field: "children", expected, found });
+  }
   const send = ({ id }: DeadLetter, label = id): Promise<unknown> => {
-    const signal = { name: `${action}Node`, payload: encoded(id), signalId: null };
+    const payload = encoded(children ? { id, children, isAnswer: true } : id);
+    const signal = { name: `${action}Node`, payload, signalId: null };
     const requestId = bounds.requestId && letterRequestId(bounds.requestId, label);
     // These signals can make a long graph continue as new.
     return calls.signal({ ...target, follow: true }, signal, { ...bounds, requestId });

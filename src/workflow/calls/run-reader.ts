@@ -525,6 +525,7 @@ export class RunReader {
     const pause = this.#pauseOf(run);
     const dismissal = this.#dismissalOf(run);
     const dead = needsAttention.deadLettersOf(run);
+    const choice = dead?.needsChoice && { needsChoice: true };
     const owes = status === "running" ? null : debtOf(run);
     return {
       workflowId,
@@ -539,7 +540,7 @@ export class RunReader {
       rootCause: needsAttention.rootCauseOf(run, dismissal === null ? needsLook : "failed"),
       ...(owes && { owes }),
       ...(dismissal && { dismissal }),
-      ...(dead && { deadLetters: { count: dead.count, nodeName: dead.nodeName } }),
+      ...(dead && { deadLetters: { count: dead.count, nodeName: dead.nodeName, ...choice } }),
       startedAt,
       closedAt,
       historyLength,

@@ -225,10 +225,18 @@ function addTo(groups: Map<string, Set<NodeChild>>, key: string, child: NodeChil
   groups.set(key, (groups.get(key) ?? new Set<NodeChild>()).add(child));
 }
 
+const REFUSED_FIELD = "the retry's option children";
+
+/** True if a node with these children and this error has failed because it needs an operator's choice. */
+export function isRefusal(children: ReadonlySet<NodeChild>, error: string | null): boolean {
+  // A child stays marked if a retry without a choice fails in another way.
+  return error?.includes(REFUSED_FIELD) === true && [...children].some((one) => one.isAskedAbout);
+}
+
 function refusal(child: NodeChild, reason: string): InvalidArgumentError {
   child.isAskedAbout = true;
   return new InvalidArgumentError({
-    field: "the option children of retryNode",
+    field: REFUSED_FIELD,
     expected: '"resume" to use the results of earlier children, or "restart" to start them again',
     found: `none; the child ${JSON.stringify(child.workflowId)} ${reason}`,
   });

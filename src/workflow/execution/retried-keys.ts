@@ -26,6 +26,12 @@ const CHILDREN = "children";
 const MAY_STAND =
   /^ERR_(STEP_INTERRUPTED|(STEP|HEARTBEAT)_TIMEOUT|PAYLOAD_TOO_LARGE|UNSERIALIZABLE_VALUE|UNKNOWN_GRAPH_NODE|INVALID_ARGUMENT)$/;
 
+/** Returns the children of a node's executions so far. */
+export function childrenIn(keys: NodeKeys | undefined): Set<NodeChild> {
+  const earlier = keys?.get(CHILDREN);
+  return earlier && !("key" in earlier) ? earlier : new Set();
+}
+
 /** The keys of the running nodes of one graph. */
 export class RetriedKeys {
   /** By the first segment of the keys of a node's operations. */
@@ -43,8 +49,7 @@ export class RetriedKeys {
   ): NodeChildren | undefined {
     const keys = this.running.get(head);
     if (keys === undefined || !executor.call.rules.keepsRetriedWork) return undefined;
-    const earlier = keys.get(CHILDREN);
-    const all = earlier && !("key" in earlier) ? earlier : new Set<NodeChild>();
+    const all = childrenIn(keys);
     const seq = (): number => executor.consumedThrough;
     const children = new NodeChildren({ all, head, choice, waits: this.waits, seq });
     this.#children.set(keys.set(CHILDREN, all), children);
