@@ -30,7 +30,7 @@ export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly cause?: string | undefined;
   /** Only for `dismiss` and `delete` of a cause. A run that is named by its id is always included. */
   readonly includeOwing?: boolean | undefined;
-  /** A choice for `fork`, a switch for `delete`. */
+  /** A choice for `fork` and `retry`, a switch for `delete`. */
   readonly children?: ForkRunRequest["children"] | true;
   /** Only for `fork` and `rerun`. */
   readonly workflowVersion?: string | undefined;
@@ -69,12 +69,13 @@ export async function change(
 ): Promise<void> {
   if (what === "retry" || what === "discard" || what === "dismiss" || what === "delete") {
     const cause = causeOf(workflowIds, flags);
-    if (cause !== undefined) return repairCause(what, { ...flags, cause, children: undefined });
+    const children = flags.children === true ? undefined : flags.children;
+    if (cause !== undefined) return repairCause(what, { ...flags, cause, children });
   }
   const { run, reason, children, node, step, json, quiet } = flags;
   const body = { reason, children, node };
   await forEach(workflowIds, flags, async (client, workflowId) => {
-    const isRetry = what === "retry" && (node ?? step) === undefined && !json && !quiet;
+    const isRetry = what === "retry" && (node ?? step ?? children) === undefined && !json && !quiet;
     const before =
       isRetry || what === "dismiss"
         ? await client.request<RunAnswer>(runPath(workflowId), { query: { run } })
@@ -111,7 +112,10 @@ export async function failStep(
 /** Says what a retry does to a run. */
 function retryText(run: RunAnswer): string {
   const count = Math.max(run.deadLetters?.count ?? 0, run.graph?.deadLetters.length ?? 0);
-  if (count > 0) return `retrying ${count === 1 ? "1 dead letter" : `${count} dead letters`}`;
+  const text = `retrying ${count === 1 ? "1 dead letter" : `${count} dead letters`}`;
+  const asking = run.graph?.deadLetters.find(({ needsChoice }) => needsChoice);
+  if (asking) return `${text}; ${asking.id} needs --children resume or --children restart`;
+  if (count > 0) return text;
   const hasFailed =
     run.waitingFor !== "paused" && run.pendingOperations.some(({ attempt }) => attempt > 0);
   const isStuck = hasFailed || run.waitingFor === "blocked" || run.needsLook === "paused";

@@ -316,10 +316,12 @@ function addChanges(raftwork: Command): void {
     const ids = takesCause ? "[id...]" : "<id...>";
     const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
     if (takesCause) command.addOption(causeOption(`${what} all runs of a cause`));
-    if (what === "retry")
-      command.addOption(
-        new Option("--step <step>", "only this step, by name or key").conflicts(["cause", "node"]),
-      );
+    if (what === "retry") {
+      const step = new Option("--step <step>", "only this step, by name or key");
+      const how = "only dead letters that ask: restart their children, or resume with the results";
+      command.addOption(step.conflicts(["cause", "node", "children"]));
+      command.addOption(new Option("--children <how>", how).choices(["restart", "resume"]));
+    }
     if (what === "dismiss" || what === "delete")
       command.option("--include-owing", "with --cause, also the failed runs that owe something");
     if (what === "delete") {
