@@ -6,6 +6,7 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { defineGraph } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { CHOICES, Shop } from "../server/support/doubted-children.ts";
 import { openServed } from "../server/support/served.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { startDocuments } from "./documents-example.ts";
@@ -129,3 +130,64 @@ test("a role that sees no values discards dead letters, alone and with their cau
   await run.waitForCompletion();
   await page.context().close();
 }, 120_000);
+
+const LABELS = { resume: "Use the children's results", restart: "Start them again" };
+
+test.each(CHOICES)(
+  "a refused dead letter offers $children, and others keep Retry",
+  async ({ children, charges }) => {
+    const shop = new Shop();
+    await using served = await openServed(shop.workflows);
+    await shop.fail(served, "a", "doubted", "certain");
+    const viewport = { width: children === "resume" ? 1440 : 390, height: 900 };
+    const { page } = await openPage(browser, `${served.server.url}?run=a`, {
+      viewport,
+      bypassCSP: true,
+    });
+    const waits = page.getByRole("region", { name: "Waiting nodes" });
+    await waits.getByRole("button", { name: "Retry pay#0" }).click();
+    await waits.getByText("the node may have undone it").waitFor();
+    expect(await waits.getByRole("button").allInnerTexts()).toEqual([
+      LABELS.resume,
+      LABELS.restart,
+      "Discard",
+      "Retry",
+      "Discard",
+    ]);
+    await check(page, "choice");
+    await waits.getByRole("button", { name: `${LABELS[children]} for pay#0` }).click();
+    await page.getByText(`retry pay#0, ${children} its children`).waitFor();
+    await waits.getByRole("button", { name: "Retry pay#1" }).click();
+    await served.runtime.getRun("a").waitForCompletion();
+    expect([shop.charges(), shop.charges("certain")]).toEqual([charges, 1]);
+    await page.context().close();
+  },
+  120_000,
+);
+
+test.each(CHOICES)(
+  "a role that sees no values chooses $children for a cause",
+  async ({ children, charges }) => {
+    const shop = new Shop();
+    await using served = await openServed(shop.workflows, {
+      values: "hidden",
+      auth: { anonymous: "operate" },
+    });
+    await shop.refuse(served);
+    const { page } = await openPage(browser, `${served.server.url}?run=a`, { bypassCSP: true });
+    await page.getByText("The retry cannot tell whether").waitFor();
+    expect(await page.getByRole("button", { name: "Retry", exact: true }).count()).toBe(0);
+    await page.getByRole("button", { name: "Retry 1 run" }).click();
+    const dialog = page.getByRole("dialog");
+    const submit = dialog.getByRole("button", { name: /^Retry/ });
+    // Neither choice is a default.
+    await submit.click();
+    await dialog.getByLabel(LABELS[children]).check();
+    await check(page, "choice-for-cause");
+    await submit.click();
+    await served.runtime.getRun("a").waitForCompletion();
+    expect(shop.charges()).toBe(charges);
+    await page.context().close();
+  },
+  120_000,
+);

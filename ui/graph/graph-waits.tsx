@@ -7,12 +7,14 @@ import { errorText, runPath, send } from "../app/api.ts";
 import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
+import { CHILDREN_CHOICES, CHILDREN_QUESTION } from "../runs/action-labels.ts";
 import { refresh } from "../runs/open-run.ts";
 
 /** Number of dead letters shown before the user requests more. */
 const SHOWN = 3;
 const STARTS_OVER =
-  "(A retry starts this flow over: it repeats its steps and children, and waits for its signals again.)";
+  "(A retry starts this flow over: it repeats its steps, may repeat children, and waits for its signals again.)";
+const PLAIN_RETRY = [[undefined, "Retry"]] as const;
 
 /** Renders nothing unless the run is a graph with a waiting node or a dead letter. */
 export function GraphWaits({ run }: { readonly run: RunAnswer }) {
@@ -21,13 +23,18 @@ export function GraphWaits({ run }: { readonly run: RunAnswer }) {
   const problem = useSignal<string | null>(null);
   const { waits = [], deadLetters = [] } = run.graph ?? {};
   if (waits.length + deadLetters.length === 0) return null;
-  const act = async (action: "retry" | "discard", node: string): Promise<void> => {
+  const act = async (
+    action: "retry" | "discard",
+    node: string,
+    children?: string,
+  ): Promise<void> => {
     problem.value = null;
-    await send(runPath(run.workflowId, `/${action}`), { node }, { params: { run: run.runNumber } });
+    const params = { run: run.runNumber };
+    await send(runPath(run.workflowId, `/${action}`), { node, children }, { params });
     await refresh();
   };
-  const retry = (id: string): void => {
-    act("retry", id).catch((error: unknown) => (problem.value = errorText(error)));
+  const retry = (id: string, children?: string): void => {
+    act("retry", id, children).catch((error: unknown) => (problem.value = errorText(error)));
   };
   const shown = showsAll.value ? deadLetters : deadLetters.slice(0, SHOWN);
   const more = Math.max(run.deadLetters?.count ?? 0, deadLetters.length) - shown.length;
@@ -39,17 +46,21 @@ export function GraphWaits({ run }: { readonly run: RunAnswer }) {
           <li key={letter.id} class="dead-letter">
             <p>
               <b>{letter.id}</b> <code>{letter.config}</code> <span>{letter.lastError}</span>
+              {letter.needsChoice === true && `. ${CHILDREN_QUESTION}`}
               {letter.isFlow === true && ` ${STARTS_OVER}`}
             </p>
             {mayOperate.value && (
               <div class="actions">
-                <button
-                  type="button"
-                  aria-label={`Retry ${letter.id}`}
-                  onClick={() => retry(letter.id)}
-                >
-                  Retry
-                </button>
+                {(letter.needsChoice ? CHILDREN_CHOICES : PLAIN_RETRY).map(([children, label]) => (
+                  <button
+                    key={label}
+                    type="button"
+                    aria-label={`${label} ${children ? "for " : ""}${letter.id}`}
+                    onClick={() => retry(letter.id, children)}
+                  >
+                    {label}
+                  </button>
+                ))}
                 <button
                   type="button"
                   aria-label={`Discard ${letter.id}`}

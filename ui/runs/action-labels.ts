@@ -54,3 +54,12 @@ export const ACTION_LABELS: Readonly<Record<RunAction, ActionLabels>> = {
 export function runsText(count: number): string {
   return count === 1 ? "1 run" : `${count.toLocaleString("en")} runs`;
 }
+
+/** The values of `children` with which a dead letter that needs a choice is retried, and their labels. */
+export const CHILDREN_CHOICES = [
+  ["resume", "Use the children's results"],
+  ["restart", "Start them again"],
+] as const;
+/** Explains `CHILDREN_CHOICES`, also to a role that may not see the error. */
+export const CHILDREN_QUESTION =
+  "The retry cannot tell whether the work of earlier children still counts. If it was undone, start them again.";

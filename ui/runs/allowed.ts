@@ -39,7 +39,8 @@ export function allows(run: RunRow, action: RunAction): boolean {
   if (action === "resume") return isPaused;
   if (action === "pause") return !isPaused;
   if (action !== "retry") return true;
-  const isRetrying =
-    run.deadLetters !== undefined || pendingOperations.some(({ attempt }) => attempt > 0);
+  // A dead letter that needs a choice has its own buttons.
+  const letters = (run.deadLetters?.count ?? 0) - (run.deadLetters?.needsChoice ? 1 : 0);
+  const isRetrying = letters > 0 || pendingOperations.some(({ attempt }) => attempt > 0);
   return !isPaused && forkFrom === undefined && (waitingFor === "blocked" || isRetrying);
 }

@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import { type BulkAnswer, type CauseAnswer, causePlace, owingText } from "../../src/view/causes.ts";
 import { ConfirmCount, Dialog, Reason } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
-import { ACTION_LABELS, runsText } from "./action-labels.ts";
+import { ACTION_LABELS, CHILDREN_CHOICES, CHILDREN_QUESTION, runsText } from "./action-labels.ts";
 import { causes, refresh, startBulk } from "./causes.ts";
 import { useForkPreview } from "./fork-preview.tsx";
 
@@ -46,7 +46,8 @@ export function BulkDialog({
   const submit = async (form: FormData): Promise<void> => {
     try {
       const options = { reason: textField(form, "reason"), includeOwing: includeOwing.value };
-      await startBulk(cause, action, { ...preview.chosen, ...options });
+      const [children] = CHILDREN_CHOICES.find(([one]) => one === form.get("children")) ?? [];
+      await startBulk(cause, action, { ...preview.chosen, ...options, children });
     } catch (error) {
       // If the cause has grown, ask again for its present runs.
       await refresh();
@@ -77,9 +78,20 @@ export function BulkDialog({
         {BULK_TEXTS[action]}
         {action === "retry" &&
           cause.reason === "deadLetter" &&
-          " A flow node starts over: it repeats its steps and children, and waits for its signals again."}
+          " A flow node starts over: it repeats its steps, may repeat children, and waits for its signals again."}
       </p>
       {preview.view}
+      {action === "retry" && cause.needsChoice === true && (
+        <fieldset class="choices">
+          <legend>{CHILDREN_QUESTION}</legend>
+          {CHILDREN_CHOICES.map(([value, text]) => (
+            <label key={value} class="check">
+              <input type="radio" name="children" value={value} required />
+              <b>{text}</b>
+            </label>
+          ))}
+        </fieldset>
+      )}
       {owing > 0 && (
         <label class="check">
           <input type="checkbox" onChange={() => (includeOwing.value = !includeOwing.value)} />

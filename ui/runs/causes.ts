@@ -60,12 +60,13 @@ export async function startBulk(
     reason,
     afterFailure,
     includeOwing,
-  }: Pick<BulkRequest, "reason" | "afterFailure" | "includeOwing">,
+    children,
+  }: Pick<BulkRequest, "reason" | "afterFailure" | "includeOwing" | "children">,
 ): Promise<void> {
   const options =
     action === "fork"
       ? { children: "resume", afterFailure }
-      : { reason: reason || undefined, includeOwing: includeOwing || undefined };
+      : { reason: reason || undefined, includeOwing: includeOwing || undefined, children };
   const confirmed = action !== "fork" && action !== "retry" ? { count, lastFailedAt } : undefined;
   const body = { filter: { cause }, do: action, confirmed, ...options };
   const started = await send<BulkAnswer>("/bulk", body);

@@ -21,7 +21,11 @@ export function textOfEvent(event: HistoryEventAnswer): string {
   const { type, key, value } = event;
   const action =
     type === "Signal" && run.value?.isGraph ? /^(retry|discard)Node$/.exec(key ?? "") : null;
-  if (action !== null) return `${action[1]} ${typeof value === "string" ? value : "a node"}`;
+  if (action !== null) {
+    const { id = value, children } = Object(value) as Record<string, unknown>;
+    const choice = typeof children === "string" ? `, ${children} its children` : "";
+    return `${action[1]} ${typeof id === "string" ? id : "a node"}${choice}`;
+  }
   const child = run.value?.children.find((one) => one.key === key);
   return eventText(event, child?.workflowId ?? toolInputs.value.get(key ?? "") ?? configOf(key));
 }
