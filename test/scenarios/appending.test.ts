@@ -1,6 +1,6 @@
 /** Goal: a list that grows costs only its new items, and one that is rewritten says so early. Method: one node and three, in every mode. */
 import { defineGraph, defineWorkflow, type ReplicatedVar } from "raftwork";
-import { TestRuntime } from "raftwork/testing";
+import { replayHistory, TestRuntime } from "raftwork/testing";
 import { expect, expectTypeOf, test as plainTest } from "vitest";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { CALL_MODES, describeModes, openIn } from "./modes.ts";
@@ -46,6 +46,37 @@ describeModes(CALL_MODES, (mode, test) => {
     expect(await run.waitForCompletion()).toEqual([3, ["rejected", "fulfilled"], ["a", "b"]]);
     expect((await run.describe()).variables).toEqual({ list: ["a", "b"] });
   });
+
+  test("append: changing an item afterwards changes neither the list nor the history", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const list = await ctx.replicatedVar<{ tags: string[] }[]>("list", []);
+      const item = { tags: ["a"] };
+      const appended = list.append(item);
+      item.tags.push("b");
+      const pending = list.value;
+      await appended;
+      return [pending, list.value];
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const run = await runtime.startWorkflow(workflow);
+    expect(await run.waitForCompletion()).toEqual([[{ tags: ["a"] }], [{ tags: ["a"] }]]);
+  });
+});
+
+plainTest("a replay reports an append of other items", async () => {
+  const adding = (item: string) =>
+    defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      await (await ctx.replicatedVar<string[]>("list", [])).append(item);
+    });
+  await using runtime = await TestRuntime.open({ workflows: [adding("a")] });
+  const run = await runtime.startWorkflow("w");
+  await run.waitForCompletion();
+  const history = [];
+  for await (const event of run.history()) history.push(event);
+  expect((await replayHistory(adding("a"), history)).mismatches).toEqual([]);
+  expect((await replayHistory(adding("b"), history)).mismatches).toMatchObject([
+    { key: "var:list#1" },
+  ]);
 });
 
 plainTest.each([
