@@ -63,6 +63,20 @@ describeModes(CALL_MODES, (mode, test) => {
   });
 });
 
+plainTest("a replay accepts a refusal in other words", async () => {
+  const adding = (text: string) =>
+    defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const list = await ctx.replicatedVar<unknown[]>("list", []);
+      await list.append({ [text]: () => {} }).catch(() => {});
+    });
+  await using runtime = await TestRuntime.open({ workflows: [adding("a")] });
+  const run = await runtime.startWorkflow("w");
+  await run.waitForCompletion();
+  const history = [];
+  for await (const event of run.history()) history.push(event);
+  expect((await replayHistory(adding("b"), history)).mismatches).toEqual([]);
+});
+
 plainTest("a replay reports an append of other items", async () => {
   const adding = (item: string) =>
     defineWorkflow({ name: "w", version: 1 }, async (ctx) => {

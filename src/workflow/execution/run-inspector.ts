@@ -62,11 +62,11 @@ export class RunInspector {
     if (!this.#verifies || work.type !== "assign") return;
     // Other code, or an upgrade, has recorded a whole list where this code appends, or the reverse.
     if (committed.type === "value" && !!committed.isAppend !== (work.whole !== undefined)) return;
-    this.#compare(
-      key,
-      typeof work.outcome === "function" ? work.outcome() : work.outcome,
-      committed,
-    );
+    const own = typeof work.outcome === "function" ? work.outcome() : work.outcome;
+    // The wording of a refusal is ours, and differs between releases.
+    const isRefused = own.type === "failure" && committed.type === "failure" && !work.requestId;
+    if (!isRefused || own.failure.code !== committed.failure.code)
+      this.#compare(key, own, committed);
   }
 
   /** Compares how the function ended here with the run's last event. */
