@@ -364,7 +364,7 @@ export function isGivenUp({ code, cause }: Failure): boolean {
 }
 
 const UNANSWERED_CODE =
-  /^(?:ERR_(?:STEP_TIMEOUT|HEARTBEAT_TIMEOUT|STEP_INTERRUPTED|UNSERIALIZABLE_VALUE|PAYLOAD_TOO_LARGE|OUTCOME_UNKNOWN)|ECONNRESET|ECONNABORTED|EPIPE|E(?:SOCKET)?TIMEDOUT|UND_ERR_(?:SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/;
+  /^(?:ERR_(?:STEP_TIMEOUT|HEARTBEAT_TIMEOUT|STEP_INTERRUPTED|UNSERIALIZABLE_VALUE|PAYLOAD_TOO_LARGE|OUTCOME_UNKNOWN|CANCELED|ABORTED)|ECONNRESET|ECONNABORTED|EPIPE|E(?:SOCKET)?TIMEDOUT|UND_ERR_(?:SOCKET|HEADERS_TIMEOUT|BODY_TIMEOUT))$/;
 const UNANSWERED_CLASS =
   /^(?:Type|Range|Reference|Syntax|Assertion|Zod|Vali)Error$|(?:Connection|Timeout|Abort)Error$/;
 /** Some clients have no code for these, and users throw them again without a cause. */
@@ -384,6 +384,8 @@ export function isUnanswered(failure: Failure): boolean {
     const names = [one.name, ...notesOf(one.fields)];
     if (UNANSWERED_CODE.test(one.code) || names.some((name) => UNANSWERED_CLASS.test(name)))
       return true;
+    // fetch throws the reason of the abort signal. Without an error around it, the step was cancelled between attempts.
+    if (one !== failure && one.code === "ERR_CANCELLED") return true;
     const { status, statusCode = status } = readFields(one.fields);
     if (statusCode === 502 || statusCode === 504) return true;
     soundsUnanswered ||= UNANSWERED_MESSAGE.test(one.message);

@@ -30,6 +30,15 @@ const paying = defineWorkflow({ name: "paying", version: 1 }, async (ctx, person
     return person;
   }),
 );
+
+/** Pays the carrier, `depth` children down, and refunds the customer if that fails. */
+const shipping = defineWorkflow({ name: "shipping", version: 1 }, async (ctx, depth: number) => {
+  if (depth > 0) return void (await ctx.runChild("shipping", depth - 1));
+  await ctx.runChild(paying, "carrier").catch(async (error: unknown) => {
+    await ctx.step("refund", () => void paidTo.push("refund"));
+    throw error;
+  });
+});
 const unpayable = new Set<string>();
 const paidTo: string[] = [];
 beforeEach(() => {
@@ -49,7 +58,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     });
     const limits = { historyEventsMax: 100, payloadBytesMax: 20_000, stepGrace: "10ms" } as const;
     const runtime = await TestRuntime.open({
-      workflows: [graph, charging, slowCharging, paying],
+      workflows: [graph, charging, slowCharging, paying, shipping],
       replay,
       ...limits,
     });
@@ -120,6 +129,21 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(shop.runtime.executions("charge")).toBe(charges);
     },
   );
+
+  test.each([0, 1])("a retry asks if a failed child has cleaned up (depth %d)", async (depth) => {
+    unpayable.add("carrier");
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      await ctx.runChild(paying, "shop");
+      await ctx.runChild(shipping, depth);
+    };
+    await using shop = await started({ pay: { flow } });
+    unpayable.clear();
+    await shop.again();
+    expect(await shop.letters()).toContain("may have undone it");
+    await shop.again("pay#0", "restart");
+    await shop.run.waitForCompletion();
+    expect(paidTo).toEqual(["shop", "refund", "shop", "carrier"]);
+  });
 
   test.each(["1m", "2h"] as const)(
     "a flow that is retried after %s takes over the child that outlived it",

@@ -2,13 +2,21 @@
  * Goal: where steps park, no charge of a saga stands without its order or its refund unless the run needs attention, and a healthy run
  * needs none. Method: one node and three, in every mode.
  */
-import { defineWorkflow, NonRetryableError, type StepOptions } from "raftwork";
+import { defineWorkflow, NonRetryableError, type StepContext, type StepOptions } from "raftwork";
 import { expect } from "vitest";
 import { owedTexts } from "../../src/view/status.ts";
 import type { Context } from "../support/workflows.ts";
 import { CALL_MODES, describeModes, openIn } from "./modes.ts";
 
 const PARK = { retry: { maximumAttempts: 1, whenExhausted: "park" } } as const;
+
+/** What clients throw when their request is aborted. */
+const ABORT_ERRORS = {
+  fetch: ({ reason }: AbortSignal) => reason as Error,
+  axios: () =>
+    Object.assign(new Error("canceled"), { name: "CanceledError", code: "ERR_CANCELED" }),
+  other: () => new Error("stopped"),
+};
 
 /** An order that charges, waits for a day in its saga, and then for another day. */
 function orderWith(log: string[], stepDefaults: StepOptions = PARK, isShipped = true) {
@@ -107,6 +115,55 @@ describeModes(CALL_MODES, (mode, test) => {
       await fork.terminate();
       expect(await runtime.countNeedsLook()).toMatchObject({ all: parked, parked });
       expect(log).toHaveLength(charged);
+    });
+  }
+
+  for (const call of ["runChild", "addCompensation"] as const) {
+    test(`a saga without a step is reported while it is open (${call})`, async () => {
+      const charge = defineWorkflow({ name: "charge", version: 1 }, async () => {});
+      const workflow = parking(async (ctx) => {
+        await ctx.saga("order", async (saga) => {
+          await saga.sleep("1h");
+          await (call === "runChild" ? saga.runChild(charge) : saga.addCompensation("a", () => {}));
+          await saga.sleep("1h");
+        });
+        await ctx.sleep("1d");
+      });
+      await using runtime = await openIn(mode, [workflow, charge]);
+      const reasons = [];
+      for (const after of ["30m", "90m", "150m"] as const) {
+        const run = await runtime.startWorkflow(workflow);
+        await runtime.sleep(after);
+        await run.terminate();
+        reasons.push((await run.describe()).needsLook);
+      }
+      expect(reasons).toEqual([null, "parked", null]);
+    });
+  }
+
+  for (const [client, errorOf] of Object.entries(ABORT_ERRORS)) {
+    test(`a charge that a cancellation aborts is reported, and keeps its key (${client})`, async () => {
+      const keys = new Set<string>();
+      let isSlow = true;
+      const charge = ({ abortSignal, idempotencyKey }: StepContext) =>
+        new Promise<void>((resolve, reject) => {
+          keys.add(idempotencyKey);
+          if (isSlow) abortSignal.addEventListener("abort", () => reject(errorOf(abortSignal)));
+          else resolve();
+        });
+      const workflow = parking((ctx) =>
+        ctx.saga("order", (saga) => saga.step("charge", charge, { compensate() {} })),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1s");
+      await run.cancel();
+      await expect(run.waitForCompletion()).rejects.toThrow("cancelled");
+      expect((await run.describe()).leftParked).toEqual(["order#0/step:charge#0"]);
+      isSlow = false;
+      await (await run.fork()).waitForCompletion();
+      expect(keys.size).toBe(1);
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
     });
   }
 

@@ -169,6 +169,8 @@ export interface RunFail extends RunRef, SeenHistory {
   readonly unhandled?: readonly SeqRange[] | undefined;
   /** Keys of the operations whose errors are the failure or its causes. Needs the rule `recordsCalls`. */
   readonly failedBy?: readonly string[] | undefined;
+  /** True for a child whose last step or call, which may have been a refund, is not in `failedBy`. Needs the rule `keepsRetriedWork`. */
+  readonly hasGoneOn?: boolean | undefined;
 }
 
 /** Ends a run immediately. Issued by the engine; also the last event of a run that was replaced by a new one. */
@@ -349,10 +351,12 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       allSeen,
       unhandled = [],
       failedBy = [],
+      hasGoneOn,
       ...rest
     }: RunFail) => ({
       ...rest,
       failedBy: [...failedBy],
+      hasGoneOn: hasGoneOn === true ? true : null,
       unhandled: [...unhandled],
       failure: failureToWire(failure),
       kind: FAIL_KINDS.indexOf(kind) || null,
@@ -481,6 +485,7 @@ function runFailFromWire(wire: raftwork.RunFail.$Properties): RunFail {
     ...(kind === "failed" ? null : { kind }),
     ...(flag(wire.allSeen, "RunFail.allSeen") ? { allSeen: true } : null),
     ...(wire.unhandled?.length ? { unhandled: rangesFromWire(wire.unhandled) } : null),
+    ...(flag(wire.hasGoneOn, "RunFail.hasGoneOn") ? { hasGoneOn: true } : null),
     ...(wire.failedBy?.length
       ? { failedBy: wire.failedBy.map((key) => keyFromWire(key, "RunFail.failedBy")) }
       : null),

@@ -146,7 +146,12 @@ function failedAttemptIn(
   }
   const failure = command.type === "Checkpoint" ? failureIn(command) : null;
   const attempt = failure === null ? 0 : attemptsIn(failure);
-  return { attempt, isUnanswered: failure !== null && isUnanswered(failure), hasHeartbeat: false };
+  const isUnknown = command.type === "Checkpoint" && command.isOutcomeUnknown === true;
+  return {
+    attempt,
+    isUnanswered: isUnknown || (failure !== null && isUnanswered(failure)),
+    hasHeartbeat: false,
+  };
 }
 
 function failureIn(command: Command): Failure | null {

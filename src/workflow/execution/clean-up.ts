@@ -70,6 +70,7 @@ export class SagaCleanUp extends CleanUp {
   readonly interrupted: Promise<never>;
   /** True if the end of the run cancelled it. The code around it does not continue then. */
   isAbandoned = false;
+  isOpen = true;
   #reject: (error: unknown) => void = () => {};
   #leftWith: CancelledError | null = null;
   #isInterrupted = false;
@@ -96,6 +97,18 @@ export class SagaCleanUp extends CleanUp {
   /** Key of the row that the state has while the saga is open, if its steps park. */
   get rowKey(): string {
     return `${OPEN_SAGA_PREFIX}${this.scope.path}undo#0/`;
+  }
+
+  /** The saga that answers for this one once it has completed. That of a graph, which has the root scope, does not. */
+  get outermost(): SagaCleanUp {
+    return this.outer?.scope.path ? this.outer.outermost : this;
+  }
+
+  /** Called when the saga gets a compensation or calls another run. A step has the row recorded with its start. */
+  acts(): void {
+    const { lead, steps } = this.executor;
+    if (steps.hasPark && this.outermost.isOpen)
+      (lead.changedSagas ??= new Set()).add(this.outermost);
   }
 
   /** Makes the saga compensate. Its scope is cancelled. */
@@ -143,7 +156,9 @@ export class SagaCleanUp extends CleanUp {
   /** Called when the saga has completed or has been undone. */
   close(): void {
     const { run, lead } = this.executor;
-    if (run.pending(this.rowKey) !== undefined) (lead.closedSagas ??= []).push(this.rowKey);
+    this.isOpen = false;
+    if (run.pending(this.rowKey) === undefined) lead.changedSagas?.delete(this);
+    else (lead.changedSagas ??= new Set()).add(this);
     for (const around of this.#around()) {
       around.sagas.delete(this);
       around.changed();

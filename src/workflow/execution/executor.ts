@@ -22,7 +22,7 @@ import { withoutTypes } from "../../model/values/payload-codec.ts";
 import { detached } from "../../util/async-context.ts";
 import { caught, type Logger, wrapLogger } from "../../util/logger.ts";
 import { CheckpointQueue, Delivery } from "./checkpoint-queue.ts";
-import { RunCleanUp } from "./clean-up.ts";
+import { RunCleanUp, type SagaCleanUp } from "./clean-up.ts";
 import { GraphSupport } from "./context/graph-support.ts";
 import { Queries } from "./context/queries.ts";
 import {
@@ -679,8 +679,8 @@ class DispatchNotes {
   queue: Operation[] | null = null;
   /** What all operations of the run wait for: the commit of its end, or of a verdict. */
   waitsFor: "ending" | "decision" | null = null;
-  /** Keys of the rows of sagas that have completed or been undone. */
-  declare closedSagas: string[] | undefined;
+  /** Sagas whose row in the state may be missing or left over. */
+  declare changedSagas: Set<SagaCleanUp> | undefined;
   /** Set while the state may not reflect a graph's dead letters. */
   declare readDeadLetters: (() => DeadLettersNote | null) | undefined;
 }

@@ -377,7 +377,8 @@ export class FunctionExecution {
     const { run, runId, consumedThrough, settings, continuation } = this.#executor;
     const isCancelled = continuation.consumedCancel !== null;
     const limitBytes = settings.payloadBytesMax;
-    const { recordsCalls } = this.#rules;
+    const { recordsCalls, keepsRetriedWork } = this.#rules;
+    const tellsParent = keepsRetriedWork && this.#executor.run.is("hasParent");
     return {
       workflowId: run.workflowId,
       runId,
@@ -385,6 +386,7 @@ export class FunctionExecution {
       limitBytes,
       isCancelled,
       recordsCalls,
+      lastEffectKey: tellsParent ? this.#executor.operations.lastEffectKey : null,
     };
   }
 }

@@ -8,6 +8,7 @@ import type { Operation } from "./operation.ts";
 import { trackListeners } from "./promise-listeners.ts";
 import { Scope } from "./scope.ts";
 import type { TakenMessages } from "./unhandled.ts";
+import { WORK_KINDS } from "./work-kinds.ts";
 
 /** Not frozen: V8 iterates over frozen arrays on a slow path. */
 const NONE: readonly Operation[] = [];
@@ -29,6 +30,8 @@ export class OperationTable {
   /** Number of pending operations that the function can await, which excludes internal ones. */
   awaitable = 0;
   #lastKey: string | null = null;
+  /** Key of the last step or call to another run; "" if that was made by a child that has failed since. */
+  lastEffectKey: string | null = null;
   /** Keys of the promises that were refused. */
   #refused: Set<string> | null = null;
   /** Number of `#created` that `trackSteps` has seen. */
@@ -67,6 +70,8 @@ export class OperationTable {
     this.#pending.set(key, operation);
     this.messages?.created(operation);
     for (let { saga } = scope; saga !== null; saga = saga.outer) saga.operations.add(operation);
+    if (WORK_KINDS[operation.work.type].hasEffect) this.lastEffectKey = key;
+    if (operation.work.type === "send") scope.saga?.acts();
     if (!operation.isInner) this.awaitable += 1;
     if (this.cleanUp !== null && operation.work.type === "assign" && operation.outlivesCancel)
       this.cleanUp.lastAssignment = operation;

@@ -69,6 +69,8 @@ export interface EndingOptions extends RunRef {
   readonly isCancelled: boolean;
   /** The replay rule. @defaultValue false */
   readonly recordsCalls?: boolean;
+  /** Set for a child that tells its parent whether it went on after its failure. */
+  readonly lastEffectKey?: string | null;
 }
 
 /**
@@ -88,7 +90,7 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
 }
 
 function failedEnding(error: unknown, options: EndingOptions): RunFail {
-  const { workflowId, runId, consumedThrough, isCancelled } = options;
+  const { workflowId, runId, consumedThrough, isCancelled, lastEffectKey = null } = options;
   const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
   const failedBy = options.recordsCalls === true ? sourcesOf(error) : [];
   const named = failedBy.length > 0 ? { failedBy } : null;
@@ -100,6 +102,7 @@ function failedEnding(error: unknown, options: EndingOptions): RunFail {
     consumedThrough,
     kind,
     ...named,
+    ...(lastEffectKey !== null && !failedBy.includes(lastEffectKey) && { hasGoneOn: true }),
   };
 }
 

@@ -60,6 +60,11 @@ export class StepOptionsReader {
     this.afterFailure = defaults?.afterFailure;
   }
 
+  /** True if the definition's steps park by default. */
+  get hasPark(): boolean {
+    return this.#defaults?.retry?.whenExhausted === "park";
+  }
+
   /** Fills in missing options from the definition's defaults. Nothing is validated. */
   withDefaults(options: StepOptions): StepOptions {
     return withDefaults(options, this.#defaults);

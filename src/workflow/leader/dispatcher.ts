@@ -50,7 +50,7 @@ import type { RunSlot } from "./run-slot.ts";
 import { SlowSteps } from "./slow-steps.ts";
 import { StepGate } from "./step-gate.ts";
 import type { StepDependencies } from "./step-link.ts";
-import { removeSagaRows } from "./step-parking.ts";
+import { noteSagas } from "./step-parking.ts";
 import { hasStarted } from "./step-start.ts";
 import { StepTask } from "./step-task.ts";
 import { CalledKeys } from "./step-turn.ts";
@@ -378,7 +378,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     const { signals, lead, operations } = executor;
     slot.progress.dispatchedThrough = executor.consumedThrough;
     if (lead.readDeadLetters !== undefined) noteDeadLetters(slot, executor, this);
-    if (lead.closedSagas !== undefined) removeSagaRows(slot, executor, this);
+    if (lead.changedSagas !== undefined) noteSagas(slot, executor, this);
     const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) lead.waitsFor = "ending";
     else {

@@ -12,6 +12,7 @@ import { handlersAround } from "../execution/scope.ts";
 import type { ProposalOutcome } from "./proposals.ts";
 import type { RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
+import { notStartedNote } from "./step-start.ts";
 import { refOf, type Task, type TaskOwner } from "./task.ts";
 
 /** True if a saga around the step has failed. Its compensations would wait for a parked step. */
@@ -57,20 +58,27 @@ export function missingSagaKey(
   owner: TaskOwner,
 ): string | undefined {
   if (!isWatched(work, owner)) return undefined;
-  let { saga } = operation.scope;
-  // The saga of a graph has the root scope, and does not take over the compensations of those in its nodes.
-  while (saga?.outer?.scope.path) saga = saga.outer;
-  return saga === null || slot.run.pending(saga.rowKey) !== undefined ? undefined : saga.rowKey;
+  const key = operation.scope.saga?.outermost.rowKey;
+  return key === undefined || slot.run.pending(key) !== undefined ? undefined : key;
 }
 
-/** Proposes to remove the rows of the sagas that have closed. */
-export function removeSagaRows(slot: RunSlot, { lead }: RunExecutor, owner: RunEndsOwner): void {
-  for (const key of lead.closedSagas?.splice(0) ?? []) {
-    if (slot.run.pending(key) === undefined) continue;
+/** Proposes the rows that open sagas lack, and removes those of sagas that have closed. */
+export function noteSagas(slot: RunSlot, executor: RunExecutor, owner: RunEndsOwner): void {
+  const { changedSagas } = executor.lead;
+  if (changedSagas === undefined || owner.knownLevel < LEVELS.leftSagas) return;
+  for (const saga of Array.from(changedSagas)) {
+    changedSagas.delete(saga);
+    const { rowKey: key, isOpen } = saga;
+    if (isOpen === (slot.run.pending(key) !== undefined)) continue;
     const proposalSettled = ({ type }: ProposalOutcome): void => {
-      if (type !== "committed") lead.closedSagas?.push(key);
+      if (type === "committed" && saga.isOpen === isOpen) return;
+      changedSagas.add(saga);
+      if (type === "committed") noteSagas(slot, executor, owner);
     };
-    owner.proposeOwn(slot, { type: "TimerCancelled", ...refOf(slot), key }, { proposalSettled });
+    const note = isOpen
+      ? notStartedNote(slot, key)
+      : ({ type: "TimerCancelled", ...refOf(slot), key } as const);
+    owner.proposeOwn(slot, note, { proposalSettled });
   }
 }
 
@@ -82,7 +90,8 @@ export function failsInDoubt(
   owner: TaskOwner,
 ): true | undefined {
   if (!isWatched(work, owner)) return undefined;
-  return (
-    hasLostAttempt || operation.mayHaveTakenEffect(attempts) || isUnanswered(failure) || undefined
-  );
+  // Clients throw all sorts of errors when the cancellation aborts their request.
+  const isAborted = operation.scope.cancelledBy !== null && failure.code === "ERR_STEP_FAILED";
+  const isLost = hasLostAttempt === true || operation.mayHaveTakenEffect(attempts);
+  return isAborted || isLost || isUnanswered(failure) || undefined;
 }

@@ -345,6 +345,11 @@ function awaitChild(
         // The child was cancelled as requested.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
         const last = decodeCommand(event.end, { group: 0, index: 0 });
+        if (last.type === "RunFail" && last.hasGoneOn === true) {
+          // What the child did after its failure counts as a later call of this function.
+          executor.operations.lastEffectKey = "";
+          executor.retriedKeys?.childrenAround(key)?.called(`${key}+`);
+        }
         return unwrapResult(child.workflowId, endingOf(event.status, last));
       },
     },

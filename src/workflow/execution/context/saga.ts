@@ -98,6 +98,7 @@ export class SagaRun {
     );
     const work = calls.executor.steps.work("saga.addCompensation", fn, options);
     this.#record({ name, work: { ...work, undoes } });
+    calls.scope.saga?.acts();
   }
 
   /** Runs a saga inside this one. */
