@@ -1,5 +1,6 @@
 /** The leader's outgoing messages: entries, snapshots and heartbeats. Progress provides the flow control. */
 import { invariant } from "../util/assert.ts";
+import { entryDelayTicks } from "./config.ts";
 import { payloadBytes } from "./entry-size.ts";
 import type { Peer } from "./peer.ts";
 import type { Progress } from "./progress.ts";
@@ -36,13 +37,12 @@ export function maybeSendAppend(
   if (entries.length === 0 && !options.sendIfEmpty) return false;
   const commit = peer.log.committed;
   const bytes = payloadBytes(entries);
-  const { largeEntryBytes, electionTicks, electionTicksMax } = peer.config;
+  const { largeEntryBytes } = peer.config;
   // A probe is repeated for each heartbeat response, so a large entry follows only when the peer has accepted one.
   const isWithheld = bytes > largeEntryBytes && progress.state === "probe";
   if (bytes > largeEntryBytes && !isWithheld) {
     // No heartbeat arrives while the entry travels. This one raises the peer's election timeout beforehand.
-    const ticks = Math.ceil(bytes / largeEntryBytes) * electionTicks;
-    sendHeartbeat(peer, to, NO_BYTES, Math.min(ticks, electionTicksMax));
+    sendHeartbeat(peer, to, NO_BYTES, entryDelayTicks(peer.config, bytes));
   }
   const sent = isWithheld ? NO_ENTRIES : entries;
   peer.send({ type: "append", to, index, logTerm, entries: sent, commit });

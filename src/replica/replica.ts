@@ -447,6 +447,7 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
     maxSizePerMessage: limits.entryBytesMax,
     maxInflightBytes: Math.max(PEER_WINDOW_BYTES, limits.entryBytesMax),
     largeEntryBytes: LARGE_ENTRY_BYTES,
+    expectedEntryBytes: limits.payloadBytesMax,
     maxCommittedSizePerReady: limits.windowBytes,
     checkQuorum: true,
     preVote: true,

@@ -2,16 +2,21 @@
 // partition nodes, all on virtual time.
 import { describe, expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
+import type { ReplicaLimits } from "../../src/replica/options.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
+
+const MIB = 1024 * 1024;
 
 class Cluster {
   readonly scheduler = new VirtualScheduler();
   readonly nodes = new Map<number, LogNode>();
   readonly cut = new Set<number>();
   isLost: (message: Message) => boolean = () => false;
+  /** Limits of the nodes that start from now on. */
+  limits: ReplicaLimits = {};
   /** Messages that left, in all. */
   sent = 0;
   readonly #disks = new Map<number, MemoryDisk>();
@@ -42,6 +47,7 @@ class Cluster {
         replicaId: id,
         voters: [1, 2, 3],
         seed: this.#seed,
+        host: { limits: this.limits },
         send: (messages) => this.#send(id, messages),
       }),
     );
@@ -103,6 +109,27 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(Math.abs(cluster.sent - before - rounds * 4)).toBeLessThanOrEqual(4);
     expect(leader.host.replica(GROUP).hasLease()).toBe(true);
   });
+
+  // A leader that copies its first large entry sends nothing meanwhile, not even the heartbeat that announces the entry.
+  test.each([
+    { limitMib: 8, silentMs: 750, isReplaced: false },
+    { limitMib: 8, silentMs: 1100, isReplaced: true },
+    { limitMib: 4, silentMs: 400, isReplaced: false },
+    { limitMib: 1, silentMs: 300, isReplaced: true },
+  ])(
+    "with values up to $limitMib MiB, a leader that falls silent for $silentMs ms is replaced: $isReplaced",
+    async ({ limitMib, silentMs, isReplaced }) => {
+      const cluster = new Cluster(seed);
+      cluster.limits = { payloadBytesMax: limitMib * MIB, frameBytesMax: 16 * MIB };
+      for (const id of [1, 2, 3]) await cluster.start(id);
+      const leader = await cluster.leader();
+      const { term } = leader.sink;
+      await cluster.scheduler.run({ untilMs: cluster.scheduler.now() + 1000 });
+      cluster.cut.add(cluster.idOf(leader));
+      await cluster.scheduler.run({ untilMs: cluster.scheduler.now() + silentMs });
+      expect([...cluster.nodes.values()].some(({ sink }) => sink.term > term)).toBe(isReplaced);
+    },
+  );
 
   test("a new configuration is written to every disk at once, without waiting for an idle moment", async () => {
     const cluster = new Cluster(seed);
