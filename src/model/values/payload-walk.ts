@@ -198,12 +198,13 @@ function copiedItems(value: object, depth: number, walk: Walk): unknown {
   if (!Array.isArray(value) || value.length > walk.left) return NOT_PLAIN;
   // Fewer keys mean holes, more mean extra properties. A hole together with an extra property is caught below.
   if (Object.keys(value).length !== value.length) return NOT_PLAIN;
-  const copy: unknown[] = [];
+  // An array that grows has room for 16 more items, which the garbage collector would move for as long as the workflow keeps the copy.
+  const copy: unknown[] = Array.prototype.toSpliced.call(value, 0, 0);
   let parts: RichPart[] | null = null;
-  for (let at = 0; at < value.length; at += 1) {
-    const part = copied(value[at], depth + 1, walk);
+  for (let at = 0; at < copy.length; at += 1) {
+    const part = copied(copy[at], depth + 1, walk);
     if (part === NOT_PLAIN) return NOT_PLAIN;
-    copy.push(part);
+    copy[at] = part;
     if (walk.rich === null) continue;
     if (!Object.hasOwn(value, at)) return NOT_PLAIN;
     walk.rich.key = at;
