@@ -8,7 +8,6 @@ import type { Operation } from "./operation.ts";
 import { trackListeners } from "./promise-listeners.ts";
 import { Scope } from "./scope.ts";
 import type { TakenMessages } from "./unhandled.ts";
-import { WORK_KINDS } from "./work-kinds.ts";
 
 /** Not frozen: V8 iterates over frozen arrays on a slow path. */
 const NONE: readonly Operation[] = [];
@@ -70,8 +69,9 @@ export class OperationTable {
     this.#pending.set(key, operation);
     this.messages?.created(operation);
     for (let { saga } = scope; saga !== null; saga = saga.outer) saga.operations.add(operation);
-    if (WORK_KINDS[operation.work.type].hasEffect) this.lastEffectKey = key;
-    if (operation.work.type === "send") scope.saga?.acts();
+    const { type } = operation.work;
+    if (type === "step" || type === "send") this.lastEffectKey = key;
+    if (type === "send") scope.saga?.acts();
     if (!operation.isInner) this.awaitable += 1;
     if (this.cleanUp !== null && operation.work.type === "assign" && operation.outlivesCancel)
       this.cleanUp.lastAssignment = operation;

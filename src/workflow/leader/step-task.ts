@@ -405,7 +405,10 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#becomeProposed(interruption(operation, next.interruptions));
     else if (next.type === "recordStart")
       this.#becomeRecordingStart(next.attempt, next.interrupted);
-    else if (needsRecord === true || missingSagaKey(this, this.#work, this.#owner) !== undefined)
+    else if (
+      needsRecord === true ||
+      (this.#work.inSaga && missingSagaKey(this, this.#work, this.#owner))
+    )
       this.#becomeRecordingStart(1, false);
     else {
       // It does not wait for the commit, so that a held step starts before later ones.
