@@ -33,8 +33,8 @@ const paying = defineWorkflow({ name: "paying", version: 1 }, async (ctx, person
 
 /** Pays the carrier, `depth` children down, and refunds the customer if that fails. */
 const shipping = defineWorkflow({ name: "shipping", version: 1 }, async (ctx, depth: number) => {
-  if (depth > 0) return void (await ctx.runChild("shipping", depth - 1));
-  await ctx.runChild(paying, "carrier").catch(async (error: unknown) => {
+  if (depth > 0) return ctx.runChild("shipping", depth - 1);
+  return ctx.runChild(paying, "carrier").catch(async (error: unknown) => {
     await ctx.step("refund", () => void paidTo.push("refund"));
     throw error;
   });
