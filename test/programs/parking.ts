@@ -100,12 +100,15 @@ export async function repairAll(
   for (const { workflowId, runNumber } of (await runtime.listRuns({ status: "running" })).runs) {
     const run = runtime.getRun(workflowId, { runNumber });
     const { pendingOperations, needsLook } = await run.describe();
-    for (const { key, parked } of pendingOperations) {
-      if (parked === undefined) continue;
-      isFound = true;
+    const steps = pendingOperations.flatMap(({ key, parked }) => (parked ? { key, parked } : []));
+    // The first retry of the run outdates the description of all its steps.
+    for (const { key, parked } of steps) {
       if (needsLook === null) ledger.violated("a parked step needs attention", key);
       if (ledger.effects.has(parked.idempotencyKey) && !parked.isOutcomeUnknown)
         ledger.violated("a parked step says that it may have taken effect", key);
+    }
+    for (const { key, parked } of steps) {
+      isFound = true;
       ledger.repairs.push(how);
       ledger.write(`${how} of ${runName({ workflowId, runNumber })} ${key}`);
       const byHand = how === "complete" ? world.performByHand(parked.idempotencyKey) : null;
