@@ -46,6 +46,17 @@ test.each(range(IS_SLOW ? 24 : 2))(
   },
 );
 
+test("a query sees a signal that waits behind the validation of an early update", async () => {
+  const actions = [
+    { type: "update", overlaps: true },
+    { type: "update", withStart: true },
+    { type: "terminate" },
+    { type: "signal", queries: true },
+  ] as const;
+  const entity = { type: "entity", diskMs: 8, hasValidator: true, actions } as const;
+  expect(await violationsOf(entity, 1)).toEqual([]);
+});
+
 slowTest("few programs need an exemption, or have a fork that is refused or blocked", async () => {
   const tally = new Tally();
   for (const seed of ON_ONE_NODE) tally.add(seed, (await outcomeOf(seed)).escapes);

@@ -33,7 +33,7 @@ export interface Question {
   readonly follow?: boolean | undefined;
 }
 
-/** Answer of a run that is about to continue as new, or to register its handlers: ask again. Unambiguous, because no payload is empty. */
+/** Answer of a run that is about to continue as new, to register its handlers or to call them: ask again. Unambiguous, because no payload is empty. */
 export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
@@ -101,6 +101,8 @@ export function answerQuery(
   // Only the next run reflects the messages that were sent meanwhile.
   const isStale = executor.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
   if (waits && follow && isStale) return QUERY_NEXT_RUN;
+  // Later messages wait until the leader has validated an update that arrived before its handler.
+  if (waits && executor.signals.verdict !== null) return QUERY_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
     if (waits && isOpeningVariables(executor)) return QUERY_NEXT_RUN;
