@@ -95,6 +95,17 @@ describeModes(MODES, (mode, test) => {
     expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "terminated", "completed"]);
   });
 
+  test("fork: a child that the fork of its parent has restarted is not forked as well", async () => {
+    const options = { workflowId: "mail" };
+    await using runtime = await openIn(mode, [selling(false, options), mail]);
+    await failSale(runtime);
+    await runtime.restart({ workflows: [selling(true, options), mail] });
+    await (await runtime.getRun("sale").fork()).waitForCompletion();
+    const refusal = await errorOf(runtime.getRun("mail", { runNumber: 1 }).fork());
+    expect(refusal.message).toMatch(/run 2 of "sale" does its work again/);
+    expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "completed"]);
+  });
+
   test("fork: restarts a child that was cancelled with its parent", async () => {
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) =>
       ctx.runChild(mail, "ada", { workflowId: "mail" }),

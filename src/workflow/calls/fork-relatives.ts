@@ -87,16 +87,27 @@ export function ancestorsOf(
 
 /** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
 async function checkForksAbove(run: RunView, options: RelativesOptions): Promise<void> {
+  let child = run;
   for (const { parent, key } of ancestorsOf(run, options)) {
     for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
       const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
-      if (fork === undefined || !(await takesOver(fork, key, options.reader))) {
+      const isKept = fork !== undefined && !hasRestarted(fork, child, options);
+      if (!isKept || !(await takesOver(fork, key, options.reader))) {
         const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
         throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
       }
       to = fork.forkedTo;
     }
+    child = parent;
   }
+}
+
+/** True if a fork has started the next run of a child's workflow id, as it does for a child that ended with its parent. */
+function hasRestarted(fork: RunView, child: RunView, options: RelativesOptions): boolean {
+  const next = options.applyLoop.machine.findRun(child.workflowId, child.runNumber + 1);
+  const start = next && options.reader.eventAt(next, 0)?.command;
+  if (start?.type !== "RunStart" || start.forkedFrom !== undefined) return false;
+  return start.parent !== undefined && Buffer.compare(start.parent.runId, fork.runId) === 0;
 }
 
 /** True if a fork has copied or kept the start of a child. */
