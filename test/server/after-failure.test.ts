@@ -71,6 +71,18 @@ test.each(
   expect((await served.get(`/runs/${id}`)).body["keptAfterFailure"]).toEqual(named);
 });
 
+test("a bulk fork does not join one in progress that treats children differently", async () => {
+  await failRuns(served.runtime, "account", ...Array.from("abcdefgh"));
+  const body = { filter: { cause: (await onlyCause()).id }, do: "fork" };
+  const [one, other] = await Promise.all(
+    ["restart", "resume"].map((children) =>
+      served.post<BulkAnswer>("/bulk", { ...body, children }),
+    ),
+  );
+  expect([one?.status, other?.status]).toEqual([202, 202]);
+  expect(one?.body.id).not.toBe(other?.body.id);
+});
+
 test("the client passes the choice on, and describes a fork without one", async () => {
   await failRuns(served.runtime, "invoice", "a", "b");
   await using client = connect({ urls: [served.server.url] });

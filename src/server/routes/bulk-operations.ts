@@ -67,7 +67,7 @@ export class BulkOperations {
       !isOver &&
       request.do === body.do &&
       request.filter.cause === body.filter.cause &&
-      (body.do === "fork" || request.children === body.children) &&
+      request.children === body.children &&
       request.afterFailure === body.afterFailure &&
       request.includeOwing === body.includeOwing;
     const known = this.#all.get(id) ?? this.list().find(isSame);
