@@ -8,6 +8,7 @@ import {
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { beforeEach, describe, expect, test } from "vitest";
+import { silentLogger } from "../../src/util/logger.ts";
 
 const retry = { maximumAttempts: 1 };
 const never = (): Promise<never> => new Promise(() => {});
@@ -47,7 +48,7 @@ beforeEach(() => {
 });
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
-  async function started(nodes: object, options: object = {}) {
+  async function started(nodes: object, options: object = {}, logger = silentLogger) {
     const graph = defineGraph<object, Record<string, unknown>>({
       name: "shop",
       version: 1,
@@ -60,6 +61,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     const runtime = await TestRuntime.open({
       workflows: [graph, charging, slowCharging, paying, shipping],
       replay,
+      logger,
       ...limits,
     });
     const run = await runtime.startWorkflow(graph, { initialState: {} }, { workflowId: "w" });
@@ -231,6 +233,51 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       expect(paidTo).toEqual(paid);
     },
   );
+
+  test.each([
+    { children: "resume", paid: ["a"] },
+    { children: "restart", paid: ["a", "a"] },
+  ] as const)(
+    "a new workflow id for the input of an earlier child needs a choice ($children)",
+    async ({ children, paid }) => {
+      const { pay: ship } = payment(down);
+      const flow = async (ctx: WorkflowContext): Promise<void> => {
+        await ctx.runChild(paying, "a", { workflowId: `pay-${ctx.uuid()}` });
+        await ctx.step("ship", ship.execute, { retry });
+      };
+      await using shop = await started({ pay: { flow } });
+      await shop.again();
+      await shop.runtime.restart();
+      expect(await shop.letters()).toMatch(/resume.*restart.*another workflowId/);
+      expect(paidTo).toEqual(["a"]);
+      await shop.again("pay#0", children);
+      await shop.run.waitForCompletion();
+      expect(paidTo).toEqual(paid);
+    },
+  );
+
+  test("children with one input and fixed ids need no choice, and a failed one is named in a warning", async () => {
+    const warnings: unknown[] = [];
+    const warn = (fields: { children?: string[] }): void =>
+      void warnings.push(...(fields.children ?? []));
+    const logger = { ...silentLogger, warn, child: () => logger };
+    const flow = async (ctx: WorkflowContext): Promise<void> => {
+      for (const workflowId of ["a", "b", "c"]) {
+        await ctx.runChild(paying, "same", { workflowId });
+        if (workflowId === "a") await ctx.waitForSignal("go");
+      }
+    };
+    await using shop = await started({ pay: { flow } }, {}, logger);
+    unpayable.add("same");
+    await shop.run.signal("go");
+    await shop.runtime.sleep("1m");
+    unpayable.clear();
+    await shop.again();
+    await shop.runtime.restart();
+    await shop.run.signal("go");
+    await shop.run.waitForCompletion();
+    expect([paidTo.length, warnings]).toEqual([3, ["b"]]);
+  });
 
   test.each([["a", "b", "a"], ["b"]])(
     "a retried flow finds children without ids by their inputs (%s, ...)",

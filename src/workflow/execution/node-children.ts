@@ -6,6 +6,7 @@
  * operator chooses. The node's own code cannot catch that.
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
+import type { Logger } from "../../util/logger.ts";
 import { sourcesOf } from "./error-sources.ts";
 import type { Operation } from "./operation.ts";
 
@@ -16,8 +17,10 @@ export type ChildrenChoice = "resume" | "restart";
 export interface NodeChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Hash of its input, which identifies it if it was not given a workflow id. */
+  /** Hash of its input, which identifies it unless it is named. */
   readonly inputHash?: string;
+  /** True if the call gave it its workflow id. */
+  readonly isNamed?: boolean;
   /** Its operation key, without the node's own scope. */
   at: string;
   /** Its encoded last command, once it has completed. */
@@ -38,15 +41,22 @@ interface NodeChildrenOptions {
   readonly waits: WeakMap<NodeChild, Operation>;
   /** Returns the seq of the event that the function consumed last. */
   readonly seq: () => number;
+  readonly logger: Logger;
 }
+
+const LOGGED_MAX = 20;
+const STARTS_OVER =
+  "a retried node starts failed children over, which repeats their completed steps; let those children park their steps instead";
 
 /** The children of one execution of a node. */
 export class NodeChildren {
   readonly #options: NodeChildrenOptions;
   /** The earlier children that no call has claimed, by workflow and then workflow id or input. */
   readonly #unclaimed = new Map<string, Set<NodeChild>>();
-  /** Those that stand and have no id of their own, by workflow. */
+  /** Those that stand and are not named, by workflow. */
   readonly #unnamed = new Map<string, Set<NodeChild>>();
+  /** Those that stand and are named, by workflow, and also by workflow and input. */
+  readonly #named = new Map<string, Set<NodeChild>>();
   readonly #byWorkflowId = new Map<string, NodeChild>();
   /** The turn in which this execution called each of its steps, children and other runs, by `at`. */
   readonly #calledIn = new Map<string, number>();
@@ -66,18 +76,24 @@ export class NodeChildren {
       const base = baseOf(child.at);
       addTo(this.#unclaimed, identityOf(child), child);
       this.#byWorkflowId.set(`${base} ${child.workflowId}`, child);
-      if (child.inputHash !== undefined && this.stands(child)) addTo(this.#unnamed, base, child);
+      if (!this.stands(child)) continue;
+      addTo(child.isNamed ? this.#named : this.#unnamed, base, child);
+      if (child.isNamed) addTo(this.#named, `${base} ${child.inputHash}`, child);
     }
   }
 
   /** Runs the node's scope, which the signal cancels at a refusal. @throws {InvalidArgumentError} for a refusal. */
   async run<T>(scope: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
-    const doubted = [...this.#options.all].find(({ isInDoubt, end }) => isInDoubt && end);
+    const { all, choice, logger } = this.#options;
+    const doubted = [...all].find(({ isInDoubt, end }) => isInDoubt && end);
     if (doubted !== undefined)
       throw refusal(
         doubted,
         "has completed, but the node may have undone it or rejected its result",
       );
+    const failed = [...all].filter((child) => !this.stands(child)).slice(0, LOGGED_MAX);
+    if (failed.length > 0 && choice !== "restart")
+      logger.warn({ children: failed.map(({ workflowId }) => workflowId) }, STARTS_OVER);
     const { signal } = this.#refusal;
     try {
       const result = await scope(signal);
@@ -113,14 +129,18 @@ export class NodeChildren {
     return child.end !== undefined || (wait?.isSettled === false && !wait.scope.cancelledBy);
   }
 
-  /** True if a call of this workflow may stand for an earlier child that has no id of its own. */
-  hasUnnamed(base: string): boolean {
-    return this.#firstUnnamed(base) !== undefined;
+  /** True if a call of this workflow that no workflow id matches may stand for an earlier child. */
+  mayMatch(base: string, isNamed: boolean): boolean {
+    const named = isNamed ? this.#first(this.#named, base) : undefined;
+    return (named ?? this.#first(this.#unnamed, base)) !== undefined;
   }
 
   /** Returns the workflow id of an earlier child with this input; null if there is none. */
-  withInput(base: string, inputHash: string): string | null {
-    const [first] = this.#unclaimed.get(`${base} ${inputHash}`) ?? [];
+  withInput(base: string, inputHash: string, isNamed: boolean): string | null {
+    const input = `${base} ${inputHash}`;
+    const [first] = isNamed
+      ? [this.#first(this.#named, input)]
+      : (this.#unclaimed.get(input) ?? []);
     return first?.workflowId ?? null;
   }
 
@@ -129,26 +149,39 @@ export class NodeChildren {
     const named = this.#byWorkflowId.get(`${base} ${workflowId}`);
     const same = named && this.#unclaimed.get(identityOf(named));
     const [first] = same ?? [];
-    const child = named?.inputHash !== undefined && same?.has(named) ? named : first;
+    const child = named !== undefined && !named.isNamed && same?.has(named) ? named : first;
     if (child === undefined) return undefined;
     same?.delete(child);
     this.#unnamed.get(base)?.delete(child);
+    for (const key of [base, `${base} ${child.inputHash}`]) this.#named.get(key)?.delete(child);
     return this.#options.all.delete(child) ? child : undefined;
   }
 
-  /** Returns the child that the operator has chosen for a call with a new input. @throws {InvalidArgumentError} without a choice. */
-  claimAny(base: string): NodeChild | undefined {
-    const child = this.#firstUnnamed(base);
+  /**
+   * Claims the child for a call that no workflow id matches. `match` is the result of `withInput`. A call with a new input or a new id gets
+   * the child that the operator has chosen.
+   * @throws {InvalidArgumentError} without a choice.
+   */
+  claimMatch(base: string, match: string | null, isNamed: boolean): NodeChild | undefined {
+    const same = match === null || isNamed ? undefined : this.claim(base, match);
+    if (same !== undefined) return same;
+    const found = match === null ? undefined : this.#byWorkflowId.get(`${base} ${match}`);
+    // A call with its own id may have claimed it since the match.
+    const isUnclaimed = found !== undefined && this.#named.get(base)?.has(found) === true;
+    const child = isUnclaimed ? found : this.#first(this.#unnamed, base);
     const { choice, seq } = this.#options;
     if (child === undefined || choice === "restart") return undefined;
     if (choice === "resume") return this.claim(base, child.workflowId);
     this.#refusedIn ??= seq();
-    this.#refusal.abort(refusal(child, "has no workflowId, and the retry passes another input"));
+    const reason = child.isNamed
+      ? "has the same input, but the retry passes another workflowId"
+      : "has no workflowId, and the retry passes another input";
+    this.#refusal.abort(refusal(child, reason));
     throw this.#refusal.signal.reason;
   }
 
-  #firstUnnamed(base: string): NodeChild | undefined {
-    for (const child of this.#unnamed.get(base) ?? [])
+  #first(groups: Map<string, Set<NodeChild>>, key: string): NodeChild | undefined {
+    for (const child of groups.get(key) ?? [])
       if (this.stands(child) && this.#options.all.has(child)) return child;
     return undefined;
   }
@@ -187,8 +220,8 @@ function baseOf(at: string): string {
   return at.slice(at.lastIndexOf("/") + 1, at.lastIndexOf("#"));
 }
 
-function identityOf({ at, inputHash, workflowId }: NodeChild): string {
-  return `${baseOf(at)} ${inputHash ?? `=${workflowId}`}`;
+function identityOf({ at, inputHash, isNamed, workflowId }: NodeChild): string {
+  return `${baseOf(at)} ${isNamed ? `=${workflowId}` : inputHash}`;
 }
 
 /** Returns each segment of a key as the path before it, and its name without the number. */

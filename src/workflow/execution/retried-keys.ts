@@ -51,7 +51,8 @@ export class RetriedKeys {
     if (keys === undefined || !executor.call.rules.keepsRetriedWork) return undefined;
     const all = childrenIn(keys);
     const seq = (): number => executor.consumedThrough;
-    const children = new NodeChildren({ all, head, choice, waits: this.waits, seq });
+    const { logger } = executor;
+    const children = new NodeChildren({ all, head, choice, waits: this.waits, seq, logger });
     this.#children.set(keys.set(CHILDREN, all), children);
     return children;
   }

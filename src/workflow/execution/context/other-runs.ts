@@ -118,7 +118,7 @@ export function startChild(
   const name = nameOf(value);
   const base = countedAs("child", name);
   const children = calls.executor.retriedKeys?.childrenAround(calls.scope.path);
-  const inputHash = children && start.workflowId === undefined ? hashOf(encoded) : undefined;
+  const inputHash = children && hashOf(encoded);
   const asked = {
     definition,
     name,
@@ -134,18 +134,18 @@ export function startChild(
     children.add(earlier, `${calls.scope.path}${base}#${calls.scope.count(base)}`);
     return Promise.resolve(takeOverChild(calls, earlier, definition));
   };
+  const isNamed = start.workflowId !== undefined;
   const named = start.workflowId === undefined ? undefined : children.claim(base, start.workflowId);
-  if (named !== undefined || !children.hasUnnamed(base)) return resume(named);
+  if (named !== undefined || !children.mayMatch(base, isNamed)) return resume(named);
   // The leader records the match, because an input may differ in a replay.
   const decide = (): Outcome => {
-    const match = children.withInput(base, inputHash ?? "");
+    const match = children.withInput(base, inputHash ?? "", isNamed);
     return { type: "value", payload: encodePayload(match, { field, limitBytes: Infinity }) };
   };
   const check = { name: "raftwork:child", work: { type: "verdict", decide } } as const;
-  return calls.create(countedAs("condition", check.name), check).promise.then((match) => {
-    const same = typeof match === "string" ? children.claim(base, match) : undefined;
-    return resume(same ?? children.claimAny(base));
-  });
+  return calls
+    .create(countedAs("condition", check.name), check)
+    .promise.then((match) => resume(children.claimMatch(base, match as string | null, isNamed)));
 }
 
 /** A call of `ctx.startChild`, with its options checked. */
@@ -178,7 +178,8 @@ function newChild(calls: ScopeOperations, asked: AskedChild): Promise<ChildHandl
         const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
         const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const started = { workflowId, runNumber, at: "", ...(inputHash && { inputHash }) };
+        const known = inputHash && { inputHash, isNamed: asked.workflowId !== undefined };
+        const started = { workflowId, runNumber, at: "", ...known };
         children?.add(started, operation.key);
         const { ended, knownAt } = awaitChild(calls, operation, started, {
           type: "child",
