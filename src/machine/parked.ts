@@ -5,7 +5,7 @@
  * never got a result.
  *
  * The same holds for a saga whose steps park, so that no effect stands unnoticed: for a step of it that fails with an unknown outcome, and
- * for the saga itself if its run is terminated or times out. No event shows that a saga is open, so it has a row from its first step,
+ * for the saga and its running steps if its run is terminated or times out. No event shows that a saga is open, so it has a row from its first step,
  * compensation or call to another run until the leader removes it.
  */
 import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
@@ -52,6 +52,15 @@ export function noteGivenUp(
   if (leftParked.length >= LEFT_PARKED_MAX || leftParked.includes(key)) return;
   run.leftParked = [...leftParked, key];
   putRunRecord(run, changes);
+}
+
+/** Called when a run ends with these parked steps and open sagas. The steps that have started in such a saga are left too. */
+export function noteLeft(run: MachineRun, left: string[], started: readonly string[] = []): void {
+  const sagas = left.filter((key) => key.endsWith("/")).slice(0, LEFT_PARKED_MAX);
+  const scopes = sagas.map((path) => path.slice(0, -"undo#0/".length));
+  const cut = started.filter((key) => scopes.some((path) => key.startsWith(path)));
+  const keys = new Set([...(run.leftParked ?? []), ...left.toSorted(), ...cut.toSorted()]);
+  run.leftParked = [...keys].slice(0, LEFT_PARKED_MAX);
 }
 
 /** Called with the outcome of a step. A result settles what a fork has taken over from its source. */

@@ -15,7 +15,7 @@ import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, notifyParent } from "./children.ts";
 import { enqueueFailureHandler } from "./failure-handlers.ts";
 import { indexOwing } from "./owed.ts";
-import { LEFT_PARKED_MAX } from "./parked.ts";
+import { noteLeft } from "./parked.ts";
 import {
   activeStart,
   type Entry,
@@ -55,8 +55,7 @@ export function endRun(
     else if (isCut && operation.key.startsWith(OPEN_SAGA_PREFIX))
       (parked ??= []).push(operation.key.slice(OPEN_SAGA_PREFIX.length));
   }
-  if (parked !== undefined)
-    run.leftParked = [...(run.leftParked ?? []), ...parked.toSorted()].slice(0, LEFT_PARKED_MAX);
+  if (parked !== undefined) noteLeft(run, parked, startedSteps);
   // A fork must not start these again if they are atMostOnce. Older members would write another record, and none runs beside rules 2.
   if (startedSteps !== undefined && !rulesOf(activeStart(run, changes).rules).recordsStartedSteps)
     startedSteps = undefined;

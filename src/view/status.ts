@@ -229,7 +229,7 @@ export function owedTexts(
   );
   for (const saga of sagas.slice(0, OWED_SHOWN_MAX))
     lines.push(
-      `Has ended inside the saga ${operationName(saga).name}, before it had completed or been undone. Check the effects of its steps, then: raftwork dismiss ${name}`,
+      `Has ended inside the saga ${operationName(saga).name}, before it had completed or been undone. To continue it: raftwork fork ${name}. Or check the effects of its steps, then: raftwork dismiss ${name}`,
     );
   const left = leftParked.flatMap((key) => (key.endsWith("/") ? [] : rowName(operationName(key))));
   if (left.length > OWED_SHOWN_MAX) left.splice(OWED_SHOWN_MAX, Infinity, "and more");

@@ -72,8 +72,32 @@ describeModes(CALL_MODES, (mode, test) => {
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1s");
     await run.terminate();
-    expect((await run.describe()).leftParked).toEqual(["order#0/undo#0/"]);
+    expect((await run.describe()).leftParked).toEqual(["order#0/undo#0/", "order#0/step:charge#0"]);
   });
+
+  for (const isAnswered of [true, false]) {
+    test(`a fork answers for a charge that was in flight (answered: ${isAnswered})`, async () => {
+      let charge = (): unknown => runtime.sleep("1d");
+      const workflow = parking((ctx) =>
+        ctx.saga("order", async (saga) => {
+          await saga.step("reserve", () => {}, { compensate() {} });
+          await saga.step("charge", () => charge(), { compensate() {} });
+          await saga.sleep("1d");
+        }),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1s");
+      await run.terminate();
+      expect(owedTexts(await run.describe()).join()).toContain("the step order / charge");
+      charge = () => isAnswered || Promise.reject(new Error("503"));
+      const fork = await run.fork();
+      await runtime.sleep("1m");
+      await fork.cancel();
+      await runtime.sleep("1m");
+      expect(await runtime.countNeedsLook()).toMatchObject({ all: isAnswered ? 0 : 1 });
+    });
+  }
 
   for (const isShipped of [true, false]) {
     test(`a run that ends after its saga needs none (shipped: ${isShipped})`, async () => {

@@ -39,15 +39,16 @@ export function whenExhausted(
 /** Returns what the log records about a step that parks after this attempt. */
 export function parkingOf({ slot, operation }: Task, work: StepWork, last: Retry): Parking {
   const isVariable = parseOperationKey(operation.key).kind === "var";
+  const isLost = work.mayHaveRun === true || operation.mayHaveTakenEffect(last.attempt);
   return {
     idempotencyKey: stepKeyOf(slot.run, operation.key, work),
     refusesValue: isVariable || work.settings.refusesValue || undefined,
-    isOutcomeUnknown:
-      operation.mayHaveTakenEffect(last.attempt) || isUnanswered(last.failure) || undefined,
+    isOutcomeUnknown: isLost || isUnanswered(last.failure) || undefined,
   };
 }
 
-function isWatched({ inSaga, settings }: StepWork, { knownLevel }: TaskOwner): boolean {
+/** True for a step of a saga whose steps park. Each of its starts is recorded, so that a run which is cut off can name it. */
+export function isWatched({ inSaga, settings }: StepWork, { knownLevel }: TaskOwner): boolean {
   return inSaga !== undefined && settings.hasPark && knownLevel >= LEVELS.leftSagas;
 }
 

@@ -43,6 +43,7 @@ import type { RunSlot } from "./run-slot.ts";
 import {
   failsInDoubt,
   isInFailedSaga,
+  isWatched,
   missingSagaKey,
   parkingOf,
   whenExhausted,
@@ -405,10 +406,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#becomeProposed(interruption(operation, next.interruptions));
     else if (next.type === "recordStart")
       this.#becomeRecordingStart(next.attempt, next.interrupted);
-    else if (
-      needsRecord === true ||
-      (this.#work.inSaga && missingSagaKey(this, this.#work, this.#owner))
-    )
+    else if (needsRecord === true || (this.#work.inSaga && isWatched(this.#work, this.#owner)))
       this.#becomeRecordingStart(1, false);
     else {
       // It does not wait for the commit, so that a held step starts before later ones.
