@@ -92,6 +92,8 @@ export async function repairCause(
   const client = opened ?? (await ApiClient.open(flags));
   const confirmed =
     action === "delete" && !flags.yes ? await confirmDelete(client, flags) : undefined;
+  const isPlainRetry = action === "retry" && children === undefined && !flags.json;
+  const listed = isPlainRetry ? (await client.request<CausesAnswer>("/causes")).causes : [];
   let bulk = await client.request<BulkAnswer>("/bulk", {
     body: {
       filter: { cause },
@@ -121,6 +123,8 @@ export async function repairCause(
     }
   }
   writeLines(flags.json ? jsonLines([bulk]) : [oneLine(bulkLine(bulk))]);
+  if (listed.some(({ id, needsChoice }) => id === cause && needsChoice))
+    process.stderr.write("Some dead letters need --children resume or --children restart.\n");
   if (bulk.skippedOwing && !flags.json)
     process.stderr.write(
       `To ${action} those too, and give up what they owe, add --include-owing.\n`,

@@ -34,6 +34,10 @@ test("a retry without the flag names it", async () => {
   expect(await shell.run("raftwork retry a")).toBe(
     "a  retrying 1 dead letter; pay#0 needs --children resume or --children restart\n",
   );
+  const cause = async () => (await served.get<CausesAnswer>("/causes")).body.causes[0];
+  await expect.poll(cause).toMatchObject({ needsChoice: true });
+  const CAUSE = (await cause())?.id ?? "";
+  expect(await shell.run("raftwork retry --cause $CAUSE", { CAUSE })).toContain("need --children");
 });
 
 test("the flag is refused with a wrong value, with --step, and where nothing asks for it", async () => {

@@ -271,6 +271,6 @@ function refusal(child: NodeChild, reason: string): InvalidArgumentError {
   return new InvalidArgumentError({
     field: REFUSED_FIELD,
     expected: '"resume" to use the results of earlier children, or "restart" to start them again',
-    found: `none; the child ${JSON.stringify(child.workflowId)} ${reason}`,
+    found: `none; the child ${JSON.stringify(child.workflowId)} (${child.at}) ${reason}`,
   });
 }
