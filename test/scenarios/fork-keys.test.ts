@@ -74,6 +74,43 @@ test("a kept key stays kept in later forks, until from renews it", async () => {
   expect(new Set(keys).size).toBe(2);
 });
 
+test.each(
+  (["terminate", "cancel"] as const).flatMap((end) =>
+    [true, false].map((isFirst) => ({ end, isFirst })),
+  ),
+)(
+  "a first attempt that $end cut off keeps its key after a fork was refused (first: $isFirst)",
+  async ({ end, isFirst }) => {
+    const keys = { charge: [] as string[], ship: [] as string[] };
+    const ends = { charge: [() => new Promise(() => {}), down, down], ship: [down, down] };
+    const order = workflow(async (ctx) => {
+      if (!isFirst) await ctx.step("reserve", () => {});
+      for (const name of ["charge", "ship"] as const)
+        await ctx.step(name, ({ idempotencyKey }) =>
+          ends[name][keys[name].push(idempotencyKey) - 1]?.(),
+        );
+    });
+    await using shop = await ended(order);
+    await shop.run[end]();
+    await shop.runtime.sleep("1m");
+    await shop.fork();
+    await shop.fork();
+    expect(await shop.fork()).toMatchObject({ status: "completed", newKeys: ["step:ship#0"] });
+    expect([keys.charge.length, new Set(keys.charge).size]).toEqual([4, 1]);
+  },
+);
+
+test("a parked step of a fork says that the old run may have had its effect", async () => {
+  const ends = [() => new Promise(() => {}), down, down];
+  const options = { retry: { ...retry, whenExhausted: "park" } } as const;
+  await using shop = await ended(
+    workflow((ctx) => ctx.step("charge", () => ends.shift()?.(), options)),
+  );
+  await shop.run.terminate();
+  const { pendingOperations } = await shop.fork();
+  expect(pendingOperations).toMatchObject([{ parked: { isOutcomeUnknown: true } }]);
+});
+
 test.each([false, true])(
   "a fix adds a step before the failed one, which keeps its uuid (first: %s)",
   async (isFirst) => {

@@ -172,31 +172,37 @@ test.each([
   },
 );
 
-test("a step keeps its idempotency key over several forks until an attempt fails", async () => {
-  const keys: string[] = [];
-  const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
-    ctx.step(
-      "pay",
-      async ({ idempotencyKey }) => {
-        if (keys.push(idempotencyKey) === 3) throw new Error("declined");
-        await runtime.sleep("1h");
-      },
-      { retry: { initialInterval: "1m" } },
-    ),
-  );
-  await using runtime: TestRuntime = await TestRuntime.open({
-    workflows: [workflow],
-    stepGrace: 1,
-  });
-  await runtime.startWorkflow(workflow, undefined, { workflowId: "w" });
-  for (let forks = 0; forks < 4; forks += 1) {
+test.each([
+  { declined: 1, used: [0, 1, 1, 1, 1] },
+  { declined: 3, used: [0, 0, 0, 0, 0] },
+])(
+  "a refusal of attempt $declined renews the key only if no attempt was cut off",
+  async ({ declined, used }) => {
+    const keys: string[] = [];
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
+      ctx.step(
+        "pay",
+        async ({ idempotencyKey }) => {
+          if (keys.push(idempotencyKey) === declined) throw new Error("declined");
+          await runtime.sleep("1h");
+        },
+        { retry: { initialInterval: "1m" } },
+      ),
+    );
+    await using runtime: TestRuntime = await TestRuntime.open({
+      workflows: [workflow],
+      stepGrace: 1,
+    });
+    await runtime.startWorkflow(workflow, undefined, { workflowId: "w" });
+    for (let forks = 0; forks < 4; forks += 1) {
+      await runtime.sleep("10s");
+      await runtime.getRun("w").terminate();
+      await runtime.getRun("w").fork();
+    }
     await runtime.sleep("10s");
-    await runtime.getRun("w").terminate();
-    await runtime.getRun("w").fork();
-  }
-  await runtime.sleep("10s");
-  expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 0, 0, 3, 3]);
-});
+    expect(keys.map((key) => keys.indexOf(key))).toEqual(used);
+  },
+);
 
 test("a schedule skips its times while the fork of one of its runs is in progress", async () => {
   let isMended = false;

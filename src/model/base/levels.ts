@@ -78,6 +78,6 @@ export const LEVELS = {
   unknownMessages: 6,
   /** `RunContinueAsNew.owed`, `StepAttemptStarted.sagaKey` and `Checkpoint.isOutcomeUnknown`, for which a run needs attention. */
   leftSagas: 6,
-  /** `keptKeys`, `newKeys` and `restartedChildren` of a fork, and a seed for its first turn. Older members would not store or use them. */
+  /** `keptKeys`, `newKeys`, `restartedChildren` and `pendingBefore` of a fork, and a seed for its first turn. Older members would not store or use them. */
   forkKeys: 6,
 } as const;

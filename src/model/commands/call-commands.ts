@@ -137,12 +137,14 @@ export interface ForkInheritance {
   readonly undone: readonly string[];
   /** @defaultValue kept results are not checked */
   readonly checks?: ForkChecks | undefined;
-  /** Steps that keep their idempotency keys in later forks too, because an attempt had no answer. This and the next two need `LEVELS.forkKeys`. */
+  /** Steps that keep their idempotency keys in later forks too, because an attempt had no answer. This and the next three need `LEVELS.forkKeys`. */
   readonly keptKeys?: readonly string[] | undefined;
   /** Steps that had an attempt, and get new idempotency keys. */
   readonly newKeys?: readonly string[] | undefined;
   /** Children that may start over and repeat steps, although the caller has not chosen that. */
   readonly restartedChildren?: readonly string[] | undefined;
+  /** A step that is called before this event, and keeps its key, may have had a first attempt in the old run, which needs no record. */
+  readonly pendingBefore?: number | undefined;
 }
 
 /** Until the function consumes the event `before`, it uses the random seed of this run. 0 stands for the turn of the start alone. */
@@ -475,6 +477,7 @@ function inheritanceFromWire(wire: raftwork.ForkInheritance.$Properties): ForkIn
       : null),
     ...(wire.checks ? { checks: checksFromWire(wire.checks) } : null),
     ...(wire.keptKeys?.length ? { keptKeys: wire.keptKeys } : null),
+    ...(wire.pendingBefore ? { pendingBefore: uint64(wire.pendingBefore, field) } : null),
     ...(wire.newKeys?.length ? { newKeys: wire.newKeys } : null),
     ...(wire.restartedChildren?.length ? { restartedChildren: wire.restartedChildren } : null),
   };

@@ -52,7 +52,13 @@ import {
 } from "./fork-events.ts";
 import { withGuessedFacts } from "./fork-guesses.ts";
 import { wasStopped } from "./fork-path.ts";
-import { type ForkPlan, owedCompensations, planFork, repeatedKeys } from "./fork-plan.ts";
+import {
+  type ForkPlan,
+  type ForkSource,
+  owedCompensations,
+  planFork,
+  repeatedKeys,
+} from "./fork-plan.ts";
 import {
   ancestorsOf,
   asReplaced,
@@ -337,6 +343,7 @@ async function prepareFork(
     events,
     checks,
     keptKeys: start.forkedFrom?.inherited?.keptKeys,
+    wasPending: pendingInOldRun(run, start),
     copiedThrough,
     repaired,
     answeredBefore,
@@ -476,7 +483,8 @@ function forkAt(
 
 function withoutKeyLists({ start, ...command }: RunFork): RunFork {
   const lists = { keptKeys: undefined, newKeys: undefined, restartedChildren: undefined };
-  const inherited = start.forkedFrom.inherited && { ...start.forkedFrom.inherited, ...lists };
+  const { inherited: all } = start.forkedFrom;
+  const inherited = all && { ...all, ...lists, pendingBefore: undefined };
   return { ...command, start: { ...start, forkedFrom: { ...start.forkedFrom, inherited } } };
 }
 
@@ -563,6 +571,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     ...links,
     keptKeys: keepsKeys ? plan.keptKeys.filter((key) => !renewed.has(key)) : [],
     restartedChildren: planned.restartedChildren,
+    pendingBefore: keepsKeys ? pendingBefore(planned) : undefined,
     keyOwners: [
       ...(keepsKeys ? owners.filter(({ path }) => !renewed.has(path)) : []),
       ...plan.renewed
@@ -578,15 +587,22 @@ function inheritance(planned: PlannedFork): ForkInheritance {
  * Returns the fork's event before which it assumes that a pending step has started; 0 where the run has recorded which have. It has not
  * under rules 1, while it runs, or for the steps of a scope that timed out.
  */
-function startedBefore({
-  run: { status },
-  start,
-  events,
-  plan: { place, kept },
-}: PlannedFork): number {
-  const isRecorded = rulesOf(start.rules).recordsStartedSteps && status !== "running";
-  const isTimeout = status === "failed" && events[place]?.type === "TimerFired";
-  if (isRecorded && !isTimeout) return 0;
+function startedBefore(planned: PlannedFork): number {
+  const { run, start, events, plan } = planned;
+  const isRecorded = rulesOf(start.rules).recordsStartedSteps && run.status !== "running";
+  const isTimeout = run.status === "failed" && events[plan.place]?.type === "TimerFired";
+  return isRecorded && !isTimeout ? 0 : pendingBefore(planned);
+}
+
+/** Returns the test whether a step of a fork was pending when the run before it ended, and has the idempotency key of that run. */
+function pendingInOldRun({ runId }: RunView, { forkedFrom }: RunStart): ForkSource["wasPending"] {
+  const { keyOwners = [], pendingBefore: before = 0 } = forkedFrom?.inherited ?? {};
+  const ownerOf = keyOwnerIn(keyOwners);
+  return ({ key, after }) => after < before && Buffer.compare(ownerOf(key) ?? runId, runId) !== 0;
+}
+
+/** Returns the fork's event before which the function calls the steps that the old run may have started. */
+function pendingBefore({ run: { status }, events, plan: { place, kept } }: PlannedFork): number {
   // No step starts while a run is paused, or in the turn in which its function throws.
   const pause = events.findLast(({ type }) => type === "Pause" || type === "Resume");
   if (pause?.type === "Pause" && pause.seq < place) return pause.seq;

@@ -48,6 +48,8 @@ export interface ForkSource {
   readonly checks?: ForkChecks | undefined;
   /** The steps whose idempotency keys it has kept, if it is a fork. */
   readonly keptKeys?: readonly string[] | undefined;
+  /** If it is a fork: true for an event of a step that the run before it may have started. */
+  readonly wasPending?: ((event: EventSummary) => boolean) | undefined;
 }
 
 /** Where a fork resumes, and with what. */
@@ -183,13 +185,14 @@ function isFailure(event: EventSummary): boolean {
 }
 
 /** Returns the steps without a result of which an attempt, in this run or one before it, ended without the service's answer. */
-function unansweredSteps({ events, keptKeys = [], copiedThrough }: ForkSource): Set<string> {
+function unansweredSteps(source: ForkSource): Set<string> {
+  const { events, keptKeys = [], copiedThrough, wasPending } = source;
   const steps = new Set(keptKeys);
   const attempts = new Map<string, number>();
   for (const event of events) {
     const { seq, key, attempt, isUnanswered } = event;
-    // An attempt that was lost with its node has no event.
-    const hasGap = attempt > (attempts.get(key) ?? 0) + 1;
+    // An attempt that was lost with its node, or with the run before this one, has no event.
+    const hasGap = attempt > (attempts.get(key) ?? 0) + 1 || (attempt > 0 && wasPending?.(event));
     if (attempt > 0) attempts.set(key, attempt);
     if (isEffect(event)) steps.delete(key);
     else if (isUnanswered || (hasGap && seq > copiedThrough && !event.isForeign)) steps.add(key);

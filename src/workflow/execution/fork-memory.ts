@@ -180,7 +180,10 @@ export class ForkMemory {
     const { runId, consumedThrough } = this.#executor;
     const owner = this.#keyOwnerOf(key);
     const isRenewed = owner !== undefined && Buffer.compare(owner, runId) === 0;
-    const wasPending = consumedThrough < this.inherited.startedBefore && !isRenewed;
+    const { startedBefore, pendingBefore = 0 } = this.inherited;
+    // Each start of an atMostOnce step has a record.
+    const before = Math.max(startedBefore, work.settings.isAtMostOnce ? 0 : pendingBefore);
+    const wasPending = consumedThrough < before && !isRenewed;
     const mayHaveRun = wasPending || this.#interrupted.has(key);
     return { ...options, work: { ...work, keyRunId: owner, mayHaveRun } };
   }
