@@ -179,8 +179,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
       );
       if (!isLogged) problems.push(`the log does not name ${operation}`);
       const { sagas, hasUncaughtUndoFailure } = facts.ledger.notesOf(ref);
-      // A saga that the end of its run has cancelled throws to no code.
+      // A saga that the end of its run has cancelled throws to no code. A continuation goes ahead, and only the debt reports it.
       const isThrown =
+        run.status === "continuedAsNew" ||
         site.sagas.some((saga) => sagas.get(saga) === "undoFailed") ||
         /SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
       const isNode = site.sagas[0] === run.workflowId;
@@ -220,8 +221,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
     );
     for (const [first, second] of pairs(starts)) {
       if (first.site.path !== second.site.path) continue;
-      // A fork repeats a step that has failed or was undone.
-      const effect = facts.ledger.effects.get(first.idempotencyKey);
+      // A fork repeats a step that has thrown or was undone. If it keeps the key, the effect under that may be its own.
+      const made = facts.ledger.effects.get(first.idempotencyKey);
+      const effect = made?.by === second ? undefined : made;
       const isFork = runName(first.run) !== runName(second.run);
       if (isFork && (effect === undefined || effect.undoneBy.length > 0)) continue;
       if (facts.isRepeatedOnPurpose(first, second)) continue;
