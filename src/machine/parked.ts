@@ -5,8 +5,8 @@
  * never got a result.
  *
  * The same holds for a saga whose steps park, so that no effect stands unnoticed: for a step of it that fails with an unknown outcome, and
- * for the saga and its running steps if its run is terminated or times out. No event shows that a saga is open, so it has a row from its first step,
- * compensation or call to another run until the leader removes it.
+ * for the saga and its running steps if its run is terminated or times out. No event shows that a saga is open, so it has a row from
+ * its first step, compensation or call to another run until the leader removes it.
  */
 import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";

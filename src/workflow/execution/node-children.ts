@@ -18,7 +18,7 @@ export interface NodeChild {
   readonly workflowId: string;
   readonly runNumber: number;
   /** Hash of its input, which identifies it unless it is named. */
-  readonly inputHash?: string;
+  readonly inputHash?: string | undefined;
   /** True if the call gave it its workflow id. */
   readonly isNamed?: boolean;
   /** Its operation key, without the node's own scope. */

@@ -178,8 +178,8 @@ function newChild(calls: ScopeOperations, asked: AskedChild): Promise<ChildHandl
         const request = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...request, historyLimits: call.historyLimits });
         const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
-        const known = inputHash && { inputHash, isNamed: asked.workflowId !== undefined };
-        const started = { workflowId, runNumber, at: "", ...known };
+        const isNamed = asked.workflowId !== undefined;
+        const started = { workflowId, runNumber, at: "", inputHash, isNamed };
         children?.add(started, operation.key);
         const { ended, knownAt } = awaitChild(calls, operation, started, {
           type: "child",
