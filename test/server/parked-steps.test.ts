@@ -1,12 +1,16 @@
 // Goal: an operator's value cannot block a run. Method: a real node with its HTTP API, and a value of a type that it does not have.
 import { registerType } from "raftwork";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { exactOf } from "../../src/http/values.ts";
 import { encodePayload } from "../../src/model/values/payload-codec.ts";
+import { forgetTypes } from "../support/money.ts";
 import { endOf, parkPayments, payment } from "./support/payments.ts";
 import { openServed } from "./support/served.ts";
 
 test("a value of a type that the node lacks is refused, and the step stays parked", async () => {
+  // Test files share a process, and its types.
+  forgetTypes();
+  onTestFinished(forgetTypes);
   registerType({
     name: "Query",
     is: (value) => value instanceof URLSearchParams,
