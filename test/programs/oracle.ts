@@ -180,8 +180,9 @@ const CHECKS: Readonly<Record<string, Check>> = {
       if (!isLogged) problems.push(`the log does not name ${operation}`);
       const { sagas, hasUncaughtUndoFailure } = facts.ledger.notesOf(ref);
       // A saga that the end of its run has cancelled throws to no code. A continuation goes ahead, and only the debt reports it.
+      const isLeftOpen = site.sagas.some((saga) => sagas.get(saga) === "open");
       const isThrown =
-        run.status === "continuedAsNew" ||
+        (run.status === "continuedAsNew" && isLeftOpen) ||
         site.sagas.some((saga) => sagas.get(saga) === "undoFailed") ||
         /SagaFailed/.test(JSON.stringify(run.history.at(-1)?.value ?? null));
       const isNode = site.sagas[0] === run.workflowId;
