@@ -79,7 +79,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["cluster.tls.verifyNodeId", "switch"],
   ["cluster.tls.ciphers", "list"],
   ["cluster.tls.minVersion", "text"],
-  ["cluster.tls.watchMs", "number"],
+  ["cluster.tls.watchMs", "duration"],
   ["cluster.compression", "choice"],
   ["server.listen", "switch"],
   ["server.host", "text"],

@@ -144,7 +144,7 @@ export function unitWarning(path: string, value: unknown, field: string): string
     const warnings = refreshes.map((one) => unitWarning("refresh", one, `refresh of ${field}`));
     return warnings.find((warning) => warning !== null) ?? null;
   }
-  if (typeof value !== "number" || value <= 0) return null;
+  if (typeof value !== "number" || value <= 0 || path.endsWith("Ms")) return null;
   const kind = path === "refresh" ? "duration" : OPTION_KINDS.get(path);
   const warning = (unit: string, meant: string): string =>
     `${field}: ${value} means ${value} ${unit}; did you mean ${value}${meant}?`;

@@ -5,6 +5,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { NAME_BYTES_MAX } from "../model/base/limits.ts";
 import { nameProblem } from "../model/base/names.ts";
 import type { ExternalLog } from "../runtime/log-option.ts";
+import { type ByteSize, bytesOf } from "../util/byte-text.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import type { PostgresSettings } from "./open.ts";
 import { checkSchema } from "./schema.ts";
@@ -34,7 +35,7 @@ export interface PostgresLogOptions {
    * is raised to twice the size of the newest snapshot.
    * @defaultValue 32 MiB
    */
-  snapshotAfterBytes?: number | undefined;
+  snapshotAfterBytes?: ByteSize | undefined;
 }
 
 const KNOWN = [
@@ -80,7 +81,7 @@ function checkSettings(options: PostgresLogOptions): PostgresSettings {
   const present = Object.entries(options).filter(([, value]) => value !== undefined);
   const hidden = Object.fromEntries(present.map(([key]) => [key, "…"]));
   optionsObject("postgresLog", hidden, { known: KNOWN });
-  const { lease = "2s", snapshotAfterBytes = 32 * 1024 * 1024 } = options;
+  const { lease = "2s", snapshotAfterBytes: size = "32MiB" } = options;
   const url = typeof options.url === "string" ? options.url.trim() : "";
   if (!URL_FORM.test(url)) {
     const expected =
@@ -91,9 +92,10 @@ function checkSettings(options: PostgresLogOptions): PostgresSettings {
   if (leaseMs < 200 || leaseMs > 300_000) {
     refuse("postgresLog.lease", "200 ms to 5 min", describeValue(lease));
   }
+  const snapshotAfterBytes = bytesOf(size);
   if (!Number.isSafeInteger(snapshotAfterBytes) || snapshotAfterBytes < 1024) {
-    const expected = "a whole number of at least 1024";
-    refuse("postgresLog.snapshotAfterBytes", expected, describeValue(snapshotAfterBytes));
+    const expected = 'bytes, or a size such as "4MiB", of at least 1 KiB';
+    refuse("postgresLog.snapshotAfterBytes", expected, describeValue(size));
   }
   const schema = checkSchema("postgresLog.schema", options.schema);
   const isUrlSchemaIgnored = options.schema === undefined && URL_SCHEMA.test(url);

@@ -14,9 +14,9 @@ import {
   type TlsMaterial,
   type TlsOptions,
   tlsVersion,
+  watchIntervalMs,
 } from "./tls.ts";
 
-const WATCH_INTERVAL_MS = 10_000;
 /** TLS server name (SNI) sent to IP addresses. RFC 6066 does not allow an IP address there, and Node warns about one. */
 const IP_SERVER_NAME = "node.raftwork.invalid";
 
@@ -118,7 +118,7 @@ export class GrpcCredentials {
 
   #watch(): void {
     const { tls, scheduler, logger } = this.#options;
-    const watchMs = tls?.watchMs ?? WATCH_INTERVAL_MS;
+    const watchMs = tls === null ? 0 : watchIntervalMs(tls);
     if (tls === null || watchMs === 0 || this.#isClosed) return;
     this.#timer = scheduler.setTimeout(() => {
       this.#reloadIfChanged(tls)

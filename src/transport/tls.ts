@@ -7,6 +7,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { PeerCertificate, SecureContextOptions } from "node:tls";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { type Duration, parseDuration } from "../util/duration.ts";
 import { fileText } from "../util/file-text.ts";
 import { readFile, stat } from "../util/files.ts";
 
@@ -31,8 +32,8 @@ export interface TlsOptions {
   readonly ciphers?: readonly string[] | undefined;
   /** Oldest TLS version that is allowed. @defaultValue "TLSv1.2" */
   readonly minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
-  /** Interval between checks for changed files, in ms; 0 disables them. @defaultValue 10,000 */
-  readonly watchMs?: number | undefined;
+  /** Interval between checks for changed files; 0 disables them. @defaultValue 10 s */
+  readonly watchMs?: Duration | undefined;
 }
 
 /** An expired certificate in a file that also has valid ones. */
@@ -97,17 +98,22 @@ export function checkTlsOptions(options: TlsOptions): void {
       refuse(name, "the path of a PEM file", value === undefined ? "nothing" : formatValue(value));
     }
   }
-  const { serverName, watchMs = 0 } = options;
+  const { serverName } = options;
   const isName: boolean =
     serverName === undefined || (typeof serverName === "string" && serverName !== "");
   if (!isName) refuse("serverName", "a name", formatValue(serverName));
-  if (!Number.isSafeInteger(watchMs) || watchMs < 0) {
-    refuse("watchMs", "a whole number of at least 0", formatValue(watchMs));
-  }
+  watchIntervalMs(options);
   if (options.verifyNodeId === true && options.mutual === false) {
     refuse("mutual", "true when verifyNodeId is set", "false");
   }
   protocolOptions(options);
+}
+
+/** Returns the interval between checks for changed files. @throws {InvalidArgumentError} */
+export function watchIntervalMs({ watchMs = "10s" }: TlsOptions): number {
+  // A number may exceed the longest duration, as in `Number.MAX_SAFE_INTEGER` for "never".
+  if (Number.isSafeInteger(watchMs) && Number(watchMs) >= 0) return Number(watchMs);
+  return parseDuration(watchMs, "tls.watchMs");
 }
 
 /** Returns the versions and cipher suites in the form of node:tls. @throws {InvalidArgumentError} for an unknown one. */

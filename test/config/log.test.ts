@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { expect, test, vi } from "vitest";
 import { type ConfigSources, readConfig } from "../../src/config/index.ts";
+import { postgresLog } from "../../src/postgres/postgres-log.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 
@@ -43,6 +44,13 @@ function load({ yaml, module, ...sources }: Sources): ReturnType<typeof readConf
 function settingsOf(log: unknown): Promise<object> {
   return (log as { open(): Promise<object> }).open();
 }
+
+test("a size in code means the same as in a file", async () => {
+  const { options } = await load({ yaml: `log:\n  url: ${url}\n  snapshotAfterBytes: 2 MB` });
+  const inCode = await settingsOf(postgresLog({ url, snapshotAfterBytes: "2 MB" }));
+  expect(inCode).toMatchObject({ snapshotAfterBytes: 2_000_000 });
+  expect(inCode).toEqual(await settingsOf(options.log));
+});
 
 test.each<[string, Sources, object]>([
   ["a variable", { environment: { RAFTWORK_LOG: url } }, DEFAULTS],

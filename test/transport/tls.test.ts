@@ -329,7 +329,7 @@ describe("TLS files that change", () => {
   });
 
   test("changed files are detected, and invalid files are reported and not used", async () => {
-    const { tls, put } = place({ watchMs: 5 });
+    const { tls, put } = place({ watchMs: "5ms" });
     const waiting: { message: string; resolve: () => void }[] = [];
     const receive = (_fields: object, message: string): void => {
       for (const one of waiting) if (one.message === message) one.resolve();
