@@ -132,3 +132,16 @@ test("account: concurrent bookings are exact across continuations and a kill", a
   // Only the transfer in flight may be repeated.
   expect([301, 302]).toContain([first, second].flatMap((one) => one.lines("transferred")).length);
 });
+
+test.each([
+  { name: "batches", ends: false, prints: /click-49\n/ },
+  { name: "every-second-week", ends: false, prints: /(next \S+ 09:00:00\n){5}/ },
+  { name: "wake-many", ends: true, prints: /^(shipped preorder-\w+\n){3}/m },
+  { name: "move-start", ends: true, prints: /^sent see you today\n/m },
+  { name: "queue-expiry", ends: true, prints: /: expired\n/ },
+  { name: "sync-schedules", ends: true, prints: /(app-(daily|weekly)\n){2}/ },
+])("$name runs as its first comment says", async ({ name, ends, prints }) => {
+  const program = start(name);
+  await program.prints(prints);
+  if (ends) expect(await program.exited, program.output).toBe(0);
+});

@@ -413,7 +413,7 @@ function warnOfLeftovers(
   if (signals.length > 0) {
     logger.warn(
       { workflowId, runNumber, signals },
-      "the run ended without consuming these signals",
+      "the run ended without consuming these signals; a workflow that collects events must continue as new instead of returning: see docs/guide/recipes.md#events-in-batches in the package",
     );
   }
 }
