@@ -387,6 +387,11 @@ export interface ScheduleDescription {
   readonly metadata: Metadata;
   /** Null if the workflow's own timeout applies. */
   readonly runTimeout: number | null;
+  /** Null if each run has the highest version. */
+  readonly version: number | null;
+  readonly queueKey: string | null;
+  readonly priority: number;
+  readonly startDelay: number;
   /** Time at which the schedule was paused; null if it is not paused. */
   readonly pausedAt: number | null;
   /** The reason passed to `pause`; null if there is none. */

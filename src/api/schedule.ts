@@ -47,7 +47,7 @@ export interface ScheduleChoices {
    */
   overlap?: OverlapPolicy | undefined;
   /** Options of the runs that are started. @defaultValue none */
-  start?: Pick<StartOptions, "runTimeout" | "attributes" | "memo" | "metadata"> | undefined;
+  start?: Omit<StartOptions, "workflowId" | "ifRunning" | "ifClosed" | "debounce"> | undefined;
 }
 
 /** Options for creating a schedule. The input may be omitted if it can be undefined. */
@@ -62,7 +62,7 @@ export type ScheduleOptions<Input> = ScheduleChoices & {
 
 /**
  * Changes to a schedule. Omitted options are unchanged; null resets an option to its default.
- * `start` is replaced as a whole, except that its `metadata` stays unless it is named.
+ * `start` is replaced as a whole, except that its `metadata` and `queueKey` stay unless they are named.
  */
 export type ScheduleChanges<Input = unknown> = {
   [K in keyof ScheduleChoices]?: ScheduleChoices[K] | null;
@@ -168,12 +168,13 @@ export interface SchedulePage {
 /** Client calls for schedules. */
 export interface ScheduleCalls {
   /**
-   * Creates or updates a schedule that starts runs of a workflow, each in the highest version that any node has at that time. Call it
+   * Creates or updates a schedule that starts runs of a workflow, by default in the highest version that any node has at that time. Call it
    * whenever the program starts: the same `scheduleId` refers to the same schedule, and changed options are applied. Each run has the
    * workflow id `<scheduleId>/<time>`, so each time gets one run.
    * @throws {InvalidArgumentError} for an invalid option, before anything is written.
    * @throws {WorkflowNotRegisteredError} if no node has the workflow.
    * @throws {ValidationError} if the input does not match its schema.
+   * @throws {UpgradeInProgressError} for an option in `start` that some node does not support yet.
    *
    * @example
    * ```ts

@@ -62,7 +62,7 @@ interface StartTiming {
 }
 
 /** @throws {InvalidArgumentError} naming the invalid option. */
-function startTiming(
+export function startTiming(
   { queueKey, priority, debounce }: BeginOptions,
   options: { readonly field: string; readonly hasId: boolean; readonly hasDelay: boolean },
 ): StartTiming {
@@ -97,17 +97,18 @@ function startTiming(
  * Returns the queue entry for a run; undefined if its workflow has no queue.
  * @throws {InvalidArgumentError} for a key or a priority without a queue.
  */
-function parseQueueEntry(
+export function parseQueueEntry(
   { name, queue }: { readonly name: string; readonly queue: { readonly name: string } | null },
   { queueKey, priority, debounce }: StartTiming,
+  field = "startWorkflow",
 ): QueueEntry | undefined {
   if (queue !== null) return { queue: queue.name, key: queueKey ?? "", priority: priority ?? 0 };
   if (priority === undefined && queueKey === undefined) return undefined;
   const expected = `absent: workflow ${JSON.stringify(name)} has no queue`;
-  if (priority !== undefined) refuse("startWorkflow.priority", expected, `${priority}`);
+  if (priority !== undefined) refuse(`${field}.priority`, expected, `${priority}`);
   // With debounce, the key identifies the starts to merge, so it needs no queue.
   if (queueKey !== undefined && debounce === null) {
-    refuse("startWorkflow.queueKey", expected, JSON.stringify(queueKey));
+    refuse(`${field}.queueKey`, expected, JSON.stringify(queueKey));
   }
   return undefined;
 }
@@ -175,11 +176,11 @@ export interface NewestWorkflow {
 /** Finds workflows by their names. */
 export interface NewestWorkflows {
   /**
-   * Returns the highest version that any node has. If the definition is on another node, the input is validated by its schema there.
+   * Returns `version`, by default the highest that any node has. If the definition is on another node, the input is validated by its schema there.
    * @throws {WorkflowNotRegisteredError} if no node has the workflow.
    * @throws {ValidationError} if the input does not match the schema.
    */
-  newestOf(name: string, input: unknown): Promise<NewestWorkflow>;
+  newestOf(name: string, input: unknown, version?: number): Promise<NewestWorkflow>;
 }
 
 /** The client that a node's built-in workflows use. */

@@ -65,6 +65,10 @@ export async function describeSchedule(scheduleId: string, flags: ScheduleFlags)
     `${screen.paint("strong", oneLine(scheduleId))}  ${oneLine(workflowName)}  ${oneLine(timesOf(schedule))}  ${overlap}`,
     screen.paint(style, oneLine(text)),
     ...(input === undefined ? [] : [`input  ${oneLine(JSON.stringify(input))}`]),
+    ...(schedule.version ? [`version  ${schedule.version}`] : []),
+    ...(schedule.queueKey ? [`queue key  ${oneLine(schedule.queueKey)}`] : []),
+    ...(schedule.priority ? [`priority  ${schedule.priority}`] : []),
+    ...(schedule.startDelay ? [`start delay  ${lengthText(schedule.startDelay)}`] : []),
     ...nextTimes.map((time) => `next  ${timeText(time)}`),
   ]);
   const rows = recentRuns.map(({ scheduledTime, startedAt, workflowId }) => [

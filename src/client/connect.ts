@@ -5,11 +5,12 @@ import type { GraphRegistry } from "../api/graph.ts";
 import { checkInterceptors, type Interceptor } from "../api/interceptors.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
-import { checkCallTimeout, type NewestWorkflow } from "../api/start-request.ts";
+import { checkCallTimeout } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { graphRunOf } from "../graph/graph-run.ts";
 import { assertWellFormed } from "../model/base/names.ts";
 import { RunClient, type RunClientOptions } from "../runtime/run-client.ts";
+import type { DispatchOptions } from "../schedules/schedule-spec.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import { secureIds } from "../util/ids.ts";
 import { systemScheduler } from "../util/scheduler.ts";
@@ -105,10 +106,9 @@ export class HttpClient extends RunClient implements RemoteClient {
     this.#service = service;
   }
 
-  override async newestOf(name: string, input: unknown): Promise<NewestWorkflow> {
+  override checkScheduled(name: string, input: unknown, start?: DispatchOptions): Promise<void> {
     assertWellFormed(name, "schedule: the workflow");
-    await this.#service.validate(name, input);
-    return super.newestOf(name, input);
+    return this.#service.validate(name, input, start);
   }
 
   close(): Promise<void> {

@@ -411,9 +411,10 @@ export class RemoteService implements api.WorkflowService {
     return null;
   }
 
-  /** Checks that the newest version of a workflow accepts an input. @throws {WorkflowNotRegisteredError} @throws {ValidationError} */
-  async validate(name: string, input: unknown): Promise<void> {
-    const body = { input: exactOf(encodePayload(input, { field: "input", limitBytes: Infinity })) };
+  /** Checks that a workflow accepts a schedule's input and options. @throws {WorkflowNotRegisteredError} @throws {ValidationError} */
+  async validate(name: string, raw: unknown, start: object | undefined): Promise<void> {
+    const input = exactOf(encodePayload(raw, { field: "input", limitBytes: Infinity }));
+    const body = { input, start };
     await this.#read({ parts: ["workflows", name, "validate"], body }, this.#pollBounds());
   }
 

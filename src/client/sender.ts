@@ -296,12 +296,14 @@ export function networkFailure(error: unknown): Attempt {
   return { reply: null, failure: unsent ?? (message || outer.message), isLost };
 }
 
-/** True if a node does not know the route of a request, or request ids. It has not carried the request out. */
+const NEWER_PARTS = ["requestId in the query", "Expected start in the body"];
+
+/** True if a node does not know the route of a request, or one of its parts. It has not carried the request out. */
 export function isOlderNode({ problem }: Reply): boolean {
   // A route that exists has 404s of its own, such as for a promise that does not wait.
   if (problem?.code === "ERR_REQUEST_REFUSED")
     return problem.status === 405 || problem.detail.startsWith("Expected a path of the API");
-  return problem?.status === 400 && problem.detail.includes("requestId in the query");
+  return problem?.status === 400 && NEWER_PARTS.some((part) => problem.detail.includes(part));
 }
 
 /** Describes a response that is not from a node, but from a proxy or another program. `advice` follows a redirect to another API. */

@@ -7,6 +7,7 @@ import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../ap
 import type { RuntimeEvents } from "../api/events.ts";
 import { type Interceptor, stepWrapper } from "../api/interceptors.ts";
 import { checkFlag, optionsObject } from "../api/options.ts";
+import type { ReadBounds } from "../api/service.ts";
 import { callBounds } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
@@ -348,6 +349,13 @@ export class NodeCore {
     }
   }
 
+  /** Reads the command level of the other members. This node may not have published its own yet. */
+  levelOfOthers(bounds: ReadBounds): Promise<number> {
+    return this.group.calls.readMachine(bounds, (machine) =>
+      levelOfAll(machine.members().members.filter(({ nodeId }) => nodeId !== this.nodeId)),
+    );
+  }
+
   /** Starts advertising this node's workflows to other nodes. Called once the initial registrations are done. */
   publish(): void {
     this.#host.publish();
@@ -476,6 +484,7 @@ export class NodeCore {
       remoteDefinitions: () => this.remoteDefinitions,
       nodeId: this.nodeId,
       nodeIds: () => this.memberIds(),
+      levelOfOthers: (bounds) => this.levelOfOthers(bounds),
       interceptors: execution.interceptors,
     });
     return Object.assign(client, { core: () => this, hasSeededIds: ids instanceof SeededIds });

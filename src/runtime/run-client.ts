@@ -65,6 +65,7 @@ import { withValidated } from "../api/standard-schema.ts";
 import {
   callBounds,
   type NewestWorkflow,
+  parseQueueEntry,
   readBounds,
   type StartableWorkflow,
   type StartInput,
@@ -91,6 +92,7 @@ import {
   WorkflowIdConflictError,
   WorkflowNotRegisteredError,
 } from "../errors/index.ts";
+import { LEVELS } from "../model/base/levels.ts";
 import {
   ALL_RUNS,
   assertWellFormed,
@@ -108,6 +110,7 @@ import {
   encodePayload,
 } from "../model/values/payload-codec.ts";
 import { listSchedules, makeSchedule, scheduleHandle } from "../schedules/schedule-handle.ts";
+import type { DispatchOptions } from "../schedules/schedule-spec.ts";
 import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
 import { reasonOf } from "../workflow/calls/bounded-call.ts";
@@ -126,6 +129,8 @@ export interface RunClientOptions {
   readonly nodeId: string;
   /** Resolves with the ids of the members, once there are any. */
   readonly nodeIds: () => Promise<readonly string[]>;
+  /** Reads the command level that all other members support. @defaultValue they run this version */
+  readonly levelOfOthers?: (bounds: ReadBounds) => Promise<number>;
   /** Request id of all calls. @defaultValue each call gets a new one */
   readonly requestId?: Uint8Array | undefined;
   /** @defaultValue none */
@@ -357,13 +362,26 @@ export class RunClient implements WorkflowClient {
     return this.#options.service().now();
   }
 
-  /** @internal Finds the newest version of a workflow by name. If it is on another node, validates the input there. */
-  async newestOf(name: string, input: unknown): Promise<NewestWorkflow> {
-    const found = startable(name, undefined, this.#options);
+  /** @internal Finds a workflow by name, by default its newest version. If it is on another node, validates the input there. */
+  async newestOf(name: string, input: unknown, version?: number): Promise<NewestWorkflow> {
+    const found = startable(name, version, this.#options);
     if (found.type === "here") return { workflow: found.workflow, input };
     const { callTimeoutMs: timeoutMs, payloadBytesMax } = this.#options;
     const bounds = { timeoutMs, abortSignal: undefined };
     return prepareRemotely(found, input, { bounds, payloadBytesMax });
+  }
+
+  /** @internal Throws unless a schedule could start this run, whichever member leads. */
+  async checkScheduled(name: string, raw: unknown, dispatch?: DispatchOptions): Promise<void> {
+    const { version, queueKey, priority } = dispatch ?? {};
+    const { workflow, input } = await this.newestOf(name, raw, version);
+    await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+    if (dispatch === undefined) return;
+    parseQueueEntry(workflow, { queueKey, priority, debounce: null }, "schedule.start");
+    const knownLevel = await this.#options.levelOfOthers?.(this.#readBounds("schedule"));
+    if (knownLevel === undefined || knownLevel >= LEVELS.rules4) return;
+    const call = `a schedule with ${Object.keys(dispatch).join(", ")}`;
+    throw new UpgradeInProgressError({ call, commandLevel: LEVELS.rules4, knownLevel });
   }
 
   async listRuns(filter?: RunFilter, page?: PageOptions & CallOptions): Promise<RunPage> {

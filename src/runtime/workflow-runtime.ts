@@ -89,6 +89,7 @@ function partsOf(core: NodeCore, options: ClientParts): RuntimeParts {
       remoteDefinitions,
       nodeId: core.nodeId,
       nodeIds: () => core.memberIds(),
+      levelOfOthers: (bounds) => core.levelOfOthers(bounds),
       interceptors: options.execution.interceptors,
     },
   };

@@ -13,8 +13,6 @@ import type {
   ScheduleOptions,
   SchedulePage,
 } from "../api/schedule.ts";
-import { withValidated } from "../api/standard-schema.ts";
-import type { NewestWorkflows } from "../api/start-request.ts";
 import {
   InvalidArgumentError,
   QueryFailedError,
@@ -36,13 +34,14 @@ import {
   type ScheduleInput,
 } from "./schedule-options.ts";
 import { planTimes, upcomingTimes } from "./schedule-plan.ts";
-import type { ScheduleState } from "./schedule-spec.ts";
+import type { DispatchOptions, ScheduleState } from "./schedule-spec.ts";
 import { choicesOf, type ScheduleSpec } from "./schedule-spec.ts";
 
 /** The client through which schedules are reached. */
-export interface ScheduleClient extends WorkflowClient, NewestWorkflows {
+export interface ScheduleClient extends WorkflowClient {
   readonly payloadBytesMax: number;
   machineTimeNow(): number;
+  checkScheduled(name: string, input: unknown, dispatch?: DispatchOptions): Promise<void>;
 }
 
 /** Maximum number of tries to create a schedule, since another caller may delete it each time. */
@@ -196,8 +195,9 @@ export class ScheduleHandle implements Schedule {
     for (;;) {
       const { spec: before, revision } = await this.#state();
       const spec = await checkedSpec(this.#client, changedBy(parsed, before));
+      const change = { spec, revision, knowsDispatch: true } as const;
       // Retry if another caller has changed the schedule meanwhile.
-      if (await this.#unwrap(this.#run.update("set", { spec, revision }))) return;
+      if (await this.#unwrap(this.#run.update("set", change))) return;
     }
   }
 
@@ -231,6 +231,10 @@ export class ScheduleHandle implements Schedule {
       memo: start.memo ?? {},
       metadata: start[METADATA_KEY] ?? {},
       runTimeout: start.runTimeout,
+      version: start.dispatch?.version ?? null,
+      queueKey: start.dispatch?.queueKey ?? null,
+      priority: start.dispatch?.priority ?? 0,
+      startDelay: start.dispatch?.startDelay ?? 0,
       pausedAt: pause?.since ?? null,
       pauseReason: pause?.reason ?? null,
       nextTimes: next,
@@ -300,11 +304,10 @@ async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> 
   return [...due, ...more].slice(0, SHOWN_MAX);
 }
 
-/** Builds the specification, and checks that the workflow exists and accepts the input. */
+/** Builds the specification, and checks that the workflow exists and accepts the input and the options. */
 async function checkedSpec(client: ScheduleClient, parsed: ScheduleInput): Promise<ScheduleSpec> {
   const spec = await parseSpec(parsed, client.payloadBytesMax);
-  const { workflow, input } = await client.newestOf(spec.workflowName, spec.input);
-  await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+  await client.checkScheduled(spec.workflowName, spec.input, spec.start.dispatch);
   return spec;
 }
 
@@ -324,7 +327,7 @@ function changedBy(changes: ScheduleChanges, before: ScheduleSpec): ScheduleInpu
   const start = changes.start ?? {};
   if (changes.start !== undefined && typeof start === "object" && !Array.isArray(start)) {
     const { metadata = before.start[METADATA_KEY] } = start;
-    choices["start"] = { ...start, metadata };
+    choices["start"] = { queueKey: before.start.dispatch?.queueKey, ...start, metadata };
   }
   const { workflowName } = before;
   const input = Object.hasOwn(changes, "input") ? changes.input : before.input;

@@ -1,7 +1,9 @@
 /** Validates the options of a schedule and builds its specification, before anything is written. */
+import { checkVersion } from "../api/definition.ts";
 import { mergeMetadata } from "../api/metadata.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
+import { startTiming } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed, METADATA_KEY, utf8Size } from "../model/base/names.ts";
 import { encodeChecked } from "../model/values/payload-codec.ts";
@@ -22,6 +24,8 @@ export const CHOICES = [
   "overlap",
   "start",
 ] as const;
+
+const DISPATCH_KEYS = ["version", "queueKey", "priority", "startDelay"];
 
 /** Size limit of a schedule id. Workflow ids of its runs consist of the id and a time. */
 const ID_BYTES_MAX = 200;
@@ -147,9 +151,15 @@ export function checkTime(field: string, raw: unknown): number {
 
 function startOf(raw: ScheduleChoices["start"]): ScheduledStart {
   const field = "schedule.start";
-  const { runTimeout, attributes, memo, metadata } = optionsObject(field, raw, {
-    known: ["runTimeout", "attributes", "memo", "metadata"],
+  const { runTimeout, attributes, memo, metadata, ...rest } = optionsObject(field, raw, {
+    known: ["runTimeout", "attributes", "memo", "metadata", ...DISPATCH_KEYS],
   });
+  const { version, startDelay: delay } = rest;
+  if (version !== undefined) checkVersion(version, `${field}.version`);
+  const { queueKey, priority } = startTiming(rest, { field, hasId: true, hasDelay: false });
+  const startDelay = delay === undefined ? delay : parseDuration(delay, `${field}.startDelay`);
+  const entries = Object.entries({ version, queueKey, priority, startDelay });
+  const dispatch = entries.filter(([, value]) => value !== undefined);
   const checked = mergeMetadata(undefined, metadata, `${field}.metadata`);
   for (const [name, value] of Object.entries({ attributes, memo })) {
     const isObject = typeof value === "object" && value !== null && !Array.isArray(value);
@@ -162,6 +172,7 @@ function startOf(raw: ScheduleChoices["start"]): ScheduledStart {
     attributes: attributes ?? null,
     memo: memo ?? null,
     ...(checked === undefined ? null : { [METADATA_KEY]: checked }),
+    ...(dispatch.length > 0 && { dispatch: Object.fromEntries(dispatch) }),
   };
 }
 

@@ -237,9 +237,11 @@ export class ScheduleRun {
     this.#hasChanged = true;
   }
 
-  #set({ spec, revision }: SpecChange): boolean {
+  #set({ spec: sent, revision, knowsDispatch }: SpecChange): boolean {
     this.#markChanged();
     if (revision !== null && revision !== this.#revision) return false;
+    const dispatch = revision === null || knowsDispatch ? undefined : this.#spec.start.dispatch;
+    const spec = dispatch === undefined ? sent : { ...sent, start: { ...sent.start, dispatch } };
     for (const [fields, message] of timingWarnings(spec)) {
       this.#ctx.logger.warn({ scheduleId: this.#scheduleId, ...fields }, message);
     }
@@ -534,10 +536,12 @@ export class ScheduleRun {
   async #start({ time, workflowId, isRegular, rerun }: ScheduledStartOf): Promise<void> {
     const { workflowName, input, start } = this.#spec;
     const { runTimeout, attributes, memo } = start;
+    const { version, ...dispatch } = start.dispatch ?? {};
     const startedAt = this.#ctx.now();
     const child = await this.#ctx.startScheduled(workflowName, input, {
       workflowId,
-      scheduled: { time, seed: this.#seed },
+      scheduled: { time, seed: this.#seed, version },
+      ...dispatch,
       runTimeout: runTimeout ?? undefined,
       attributes: attributes ?? undefined,
       memo: memo ?? undefined,

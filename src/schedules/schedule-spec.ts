@@ -34,6 +34,16 @@ export interface ScheduledStart {
   readonly memo: JsonObject | null;
   /** The key keeps the specification from a cluster with an older member, which would ignore it. */
   readonly [METADATA_KEY]?: Metadata;
+  /** Absent if it would be empty. Older members would ignore it, so `checkScheduled` refuses it while there is one. */
+  readonly dispatch?: DispatchOptions;
+}
+
+/** The start options that decide which version executes, and when. */
+export interface DispatchOptions {
+  readonly version?: number | undefined;
+  readonly queueKey?: string | undefined;
+  readonly priority?: number | undefined;
+  readonly startDelay?: number | undefined;
 }
 
 /** The specification of a schedule. */
@@ -68,6 +78,7 @@ export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
       attributes: attributes ?? undefined,
       memo: memo ?? undefined,
       metadata: start[METADATA_KEY],
+      ...start.dispatch,
     },
   };
 }
@@ -125,6 +136,8 @@ export interface SpecChange {
   readonly spec: ScheduleSpec;
   /** The revision that the change is based on; null to apply it unconditionally. */
   readonly revision: number | null;
+  /** Absent in the `update` of an older client, which leaves out `start.dispatch` without meaning to clear it. */
+  readonly knowsDispatch?: true;
 }
 
 /** Signals of a schedule's run. */

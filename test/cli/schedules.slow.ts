@@ -1,5 +1,5 @@
 // Goal: commands show and change schedules. Method: as in reads.slow.ts.
-import { defineWorkflow } from "raftwork";
+import { defineQueue, defineWorkflow } from "raftwork";
 import { expect, onTestFinished, test } from "vitest";
 import { openServed } from "../server/support/served.ts";
 import { replay, Shell } from "./support/transcripts.ts";
@@ -19,6 +19,20 @@ test("commands of schedules.txt", async () => {
   });
   const { expected, actual } = await replay("schedules", shell);
   expect(actual).toBe(expected);
+});
+
+test("describe shows the options of the runs", async () => {
+  const queue = defineQueue({ name: "syncs", concurrency: 1 });
+  const sync = defineWorkflow({ name: "sync", version: 1, queue }, async () => {});
+  await using served = await openServed([sync]);
+  const shell = new Shell(served.server.url);
+  onTestFinished(() => shell.close());
+  const start = { version: 1, queueKey: "acme", priority: -2, startDelay: 5000 };
+  await served.runtime.schedule(sync, { scheduleId: "s", every: "1d", start });
+  expect((await served.get("/schedules/s")).body).toMatchObject(start);
+  expect(await shell.run("raftwork schedule describe s")).toContain(
+    "version  1\nqueue key  acme\npriority  -2\nstart delay  5 s\n",
+  );
 });
 
 test("describe names the run for which a schedule skips its times", async () => {

@@ -296,3 +296,15 @@ test.each([
   ]);
   expect(error.message).not.toContain("secret");
 });
+
+test("a schedule is not sent to a node that does not know its start options", async () => {
+  const detail = "Expected start in the body to be absent";
+  const headers = { "content-type": "application/problem+json" };
+  const body = JSON.stringify({ status: 400, code: "ERR_INVALID_ARGUMENT", detail });
+  const { remote, requests, settled } = scripted([
+    async () => new Response(body, { status: 400, headers }),
+  ]);
+  const made = remote.schedule("sync", { scheduleId: "s", every: "1h", start: { queueKey: "a" } });
+  await expect(settled(made)).rejects.toThrow("an older one at http://a.test");
+  expect(requests).toHaveLength(1);
+});

@@ -47,7 +47,7 @@ const WORDS: Readonly<Record<string, string>> = {
   "Date | number": "`Date`, ms since 1970",
   "string | readonly string[]": "text, list of text",
   OverlapPolicy: "[policy](schedules.md#when-runs-overlap)",
-  'Pick<StartOptions, "runTimeout" | "attributes" | "memo" | "metadata">':
+  'Omit<StartOptions, "workflowId" | "ifRunning" | "ifClosed" | "debounce">':
     "`{ runTimeout, attributes, memo, metadata }`",
   Interceptor: "[interceptors](metadata.md#interceptors)",
   MetadataInput: "[strings by name](metadata.md)",

@@ -50,6 +50,13 @@ test("each invalid option is reported with its value, and nothing is written", a
     ["schedule.overlap", '"queue"', { cron, overlap: "queue" }],
     ["schedule.start.memo", "an array", { cron, start: { memo: [] } }],
     ["schedule.start.workflowId", '"x"', { cron, start: { workflowId: "x" } }],
+    ["schedule.start.queueKey", '""', { cron, start: { queueKey: "" } }],
+    ["schedule.start.priority", "NaN", { cron, start: { priority: Number.NaN } }],
+    ["schedule.start.version", "0", { cron, start: { version: 0 } }],
+    ["schedule.start.startDelay", '"-1s"', { cron, start: { startDelay: "-1s" } }],
+    // The workflow has no queue.
+    ["schedule.start.queueKey", '"acme"', { cron, start: { queueKey: "acme" } }],
+    ["schedule.start.priority", "1", { cron, start: { priority: 1 } }],
     ["schedule.scheduleId", '""', { cron, scheduleId: "" }],
     ["schedule.scheduleId", "201 bytes", { cron, scheduleId: "x".repeat(201) }],
     ["schedule.corn", '"* * * * *"', { corn: "* * * * *" }],

@@ -4,7 +4,6 @@ import * as v from "valibot";
 import type { RunSummary } from "../../api/description.ts";
 import type { CallOptions, StartOptions } from "../../api/run.ts";
 import type { RunHandle, UpdateHandle } from "../../api/run-handle.ts";
-import { withValidated } from "../../api/standard-schema.ts";
 import { UPDATE_IN_BODY } from "../../api/start-request.ts";
 import {
   InvalidArgumentError,
@@ -61,6 +60,12 @@ const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
   update: v.optional(
     v.strictObject({ name: v.string(), updateId: v.string(), input: v.optional(value) }),
   ),
+});
+const scheduledStart = v.strictObject({
+  version: v.optional(v.number()),
+  queueKey: v.optional(v.string()),
+  priority: v.optional(v.number()),
+  startDelay: v.optional(v.number()),
 });
 const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
 const messageBody: v.GenericSchema<unknown, MessageBody> = v.strictObject({
@@ -333,13 +338,12 @@ export const runCalls: readonly Route[] = [
     method: "POST",
     path: "/workflows/{name}/validate",
     role: "read",
-    summary: "Checks that the newest version of a workflow accepts an input, and starts nothing",
-    body: messageBody,
+    summary: "Checks that a workflow accepts an input and a schedule's options, and starts nothing",
+    body: v.strictObject({ input: v.optional(value), start: v.optional(scheduledStart) }),
     answers: { 204: null },
     handle: async ({ client, path, body, view }) => {
       const decoded = decodeInput(body.input, "input", view.isExact);
-      const { workflow, input } = await client.newestOf(path["name"] ?? "", decoded);
-      await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+      await client.checkScheduled(path["name"] ?? "", decoded, body.start);
       return { status: 204 };
     },
   }),

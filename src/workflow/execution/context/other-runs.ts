@@ -102,6 +102,8 @@ export interface ScheduledStart {
   readonly time: number;
   /** Identifies the schedule across its continuations, in hexadecimal. Without it the run's id follows from the operation's key. */
   readonly seed: string | undefined;
+  /** Undefined for the highest version. */
+  readonly version: number | undefined;
 }
 
 /** `ctx.startChild`. */
@@ -378,7 +380,7 @@ function startWork(
   const encoded = encodedNow(input, { field: "input", limitBytes });
   const signal = signalNow(options.signal, { field, limitBytes });
   const prepare = async ({ run, key, owner, knownLevel }: SendOrigin): Promise<RunStart> => {
-    const found = await startable({ definition, details, input: encoded }, owner);
+    const found = await startable({ definition, details, input: encoded }, owner, scheduled);
     const workflow = inherited?.startsNoHandler ? withNoHandler(found.workflow) : found.workflow;
     const request = await startRequest(workflow, found.input, {
       choices,
@@ -432,9 +434,11 @@ async function startable(
     readonly input: () => Uint8Array;
   },
   owner: SendOwner,
+  scheduled: ScheduledStart | undefined,
 ): Promise<NewestWorkflow> {
   const value = decodePayload(input(), "input");
-  if (typeof definition === "string") return owner.client().newestOf(definition, value);
+  if (typeof definition === "string")
+    return owner.client().newestOf(definition, value, scheduled?.version);
   const { name, version } = definition;
   if (details === undefined || !owner.knowsWorkflow(name, version)) {
     throw new WorkflowNotRegisteredError({ name, version });
