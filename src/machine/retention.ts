@@ -18,7 +18,8 @@
  * parts, and the run record stores where the next part starts.
  *
  * A run is started with its workflow's retention. If the deployed code has a longer one when the run is due, the run gets that instead of
- * being deleted. Doing it then covers every way in which a run starts or ends, and costs ordinary runs nothing.
+ * being deleted. Doing it then covers every way in which a run starts or ends, and costs ordinary runs nothing. Only a raise to
+ * "forever" is stored earlier, by the leader's scan, because it changes the count.
  */
 
 import {

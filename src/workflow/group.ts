@@ -557,7 +557,10 @@ export class WorkflowGroup {
     const { listener, logger } = this.#options;
     const internal: InternalListener = {
       endedEarly: (run, progress) => this.calls.queries.emitLastGraphEvents(run, progress),
-      endedOnLeader: (ended, slot) => this.calls.verdicts.runEnded(ended, slot),
+      endedOnLeader: (ended, slot) => {
+        this.calls.verdicts.runEnded(ended, slot);
+        this.#backgroundJobs.retention.runEnded(ended.run);
+      },
       clusterReleased: (heldSince) => {
         logger.info({}, "cluster released");
         listener.released?.();

@@ -5,13 +5,20 @@
  * Machine time follows a wall clock that can jump, but the deadlines of retrying callers do not. So a request id is removed only when it
  * is old enough by this node's monotonic clock, too.
  */
+import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { type EarlyDeletion, RetentionPlan } from "../../machine/retention.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import { DEDUPE_WINDOW_MS, FOREVER_MS, type Retention } from "../../model/base/limits.ts";
-import { encodeCommand } from "../../model/commands/command.ts";
-import type { RunRecord } from "../../model/run-record.ts";
-import { expiresBetween } from "../../model/state/state-keys.ts";
+import {
+  DEDUPE_WINDOW_MS,
+  FOREVER_MS,
+  RETIRE_RUNS_MAX,
+  type Retention,
+} from "../../model/base/limits.ts";
+import { encodeCommand, type Retire } from "../../model/commands/command.ts";
+import type { KeptRun } from "../../model/commands/group-commands.ts";
+import type { PublishedWorkflow } from "../../model/commands/published.ts";
+import { closedBefore, expiresBetween, parseEndedKey } from "../../model/state/state-keys.ts";
 import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -24,7 +31,7 @@ export interface RetentionScanOptions {
   /** Returns the current state machine. */
   readonly machine: () => Pick<
     Machine,
-    "endedRuns" | "machineTime" | "foreverChanges" | "members" | "published"
+    "endedRuns" | "machineTime" | "foreverChanges" | "members" | "published" | "findRun"
   >;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
@@ -56,6 +63,8 @@ interface Mark {
   readonly machineTime: number;
 }
 
+type Run = Pick<ActiveRun, keyof KeptRun | "workflowName" | "workflowVersion">;
+
 /** Scans one group periodically. */
 export class RetentionScan {
   /** Number of runs that this node has deleted before their time, because there were too many. */
@@ -68,6 +77,8 @@ export class RetentionScan {
   readonly #marks: Mark[] = [];
   /** Of the last such run: its age in ms, and the machine time at which it would have expired. */
   #lastEarly = { ageMs: 0, expiresAt: 0 };
+  /** Ended runs that the deployed code retains permanently, and the state does not yet. `basis` is the term and that code. */
+  #raised: { basis: string; runs: KeptRun[]; retentionOf: (run: Run) => unknown } | null = null;
   #warnedAt = -Infinity;
   #timer: TimerHandle | null = null;
   /** Stops waiting for the pending proposal. */
@@ -90,6 +101,13 @@ export class RetentionScan {
   /** Starts scanning. */
   start(): void {
     if (!this.#tasks.closed) this.#arm();
+  }
+
+  /** Called on the leader for an ended run, which may have started before its retention was raised. */
+  runEnded(run: Run): void {
+    if (run.retentionMs === FOREVER_MS || this.#raised?.retentionOf(run) !== FOREVER_MS) return;
+    const { workflowId, runNumber, runId } = run;
+    this.#raised.runs.push({ workflowId, runNumber, runId, retentionMs: FOREVER_MS });
   }
 
   /** Stops scanning and waits for the scan in progress. Idempotent. */
@@ -135,6 +153,15 @@ export class RetentionScan {
     const { state, machine, proposals, retention, term } = this.#options;
     const now = term();
     if (now === null) return false;
+    const mayRaise = proposals.knownLevel >= LEVELS.raisedRetention;
+    if (mayRaise) await this.#findRaised(now);
+    if (term() !== now) return false;
+    const kept = this.#raised?.runs.splice(-RETIRE_RUNS_MAX) ?? [];
+    if (kept.length > 0)
+      return this.#propose(
+        { type: "Retire", runs: [], requests: [], requestsBefore: 0, kept },
+        now,
+      );
     const { endedRuns } = machine();
     const machineTime = this.#options.machineTimeNow();
     // Requests before this machine time are old enough to remove.
@@ -148,14 +175,21 @@ export class RetentionScan {
       foreverRuns,
       retention,
       state,
-      retentionOf: proposals.knownLevel >= LEVELS.raisedRetention ? this.#retentions() : undefined,
+      retentionOf: mayRaise ? this.#retentions() : undefined,
     });
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
       const rows: StateRow[] = [];
       for await (const page of state.scan(scan.range, { limit: scan.limit })) rows.push(...page);
       plan.addRows(rows);
     }
-    const retire = plan.command();
+    const isCommitted = await this.#propose(plan.command(), now);
+    if (isCommitted) this.#reportEarly(plan.early, machineTime);
+    return isCommitted;
+  }
+
+  /** Resolves with true if the command was committed. */
+  async #propose(retire: Retire | null, now: number): Promise<boolean> {
+    const { proposals, term } = this.#options;
     // The plan is valid for one term only: the next leader makes its own.
     if (retire === null || term() !== now || this.#tasks.closed) return false;
     return new Promise((resolve) => {
@@ -164,23 +198,48 @@ export class RetentionScan {
       };
       proposals.propose(encodeCommand(retire), now, "engine", {
         proposalSettled: ({ type }) => {
-          if (type === "committed") this.#reportEarly(plan.early, machineTime);
+          if (type !== "committed") this.#raised = null;
           resolve(type === "committed");
         },
       });
     });
   }
 
+  /** Finds the runs that are raised to "forever" before they count towards the limit. Reads all others, so only once for a term and code. */
+  async #findRaised(term: number): Promise<void> {
+    const { state, machine, retention } = this.#options;
+    const forever = this.#deployed().filter(({ retentionMs }) => retentionMs === FOREVER_MS);
+    const basis = JSON.stringify([term, forever]);
+    if (this.#raised?.basis === basis) return;
+    this.#raised = null;
+    if (forever.length === 0 || machine().endedRuns <= retention.endedRunsMax) return;
+    this.#raised = { basis, runs: [], retentionOf: this.#retentions() };
+    for (const range of [closedBefore(), expiresBetween(0, FOREVER_MS)]) {
+      for await (const page of state.scan(range)) {
+        if (this.#tasks.closed) return;
+        for (const { workflowId, runNumber } of page.map(({ key }) => parseEndedKey(key))) {
+          const run = machine().findRun(workflowId, runNumber);
+          if (run !== undefined) this.runEnded(run);
+        }
+      }
+    }
+  }
+
+  #deployed(): PublishedWorkflow[] {
+    const { registry, machine } = this.#options;
+    const { members } = machine().members();
+    const published = members.flatMap(({ nodeId }) => machine().published(nodeId)?.workflows ?? []);
+    return [...registry.published(), ...published];
+  }
+
   /**
    * Returns the retention that the deployed code gives each run. That of the newest version applies to one that has none, or is gone from
    * the code, because all versions share their ids. The leader may lack the workflow, so the longest on any member counts.
    */
-  #retentions(): (run: RunRecord) => number | null | undefined {
-    const { registry, machine, retention } = this.#options;
-    const { members } = machine().members();
-    const published = members.flatMap(({ nodeId }) => machine().published(nodeId)?.workflows ?? []);
+  #retentions(): (run: Pick<Run, "workflowName" | "workflowVersion">) => number | null | undefined {
+    const { registry, retention } = this.#options;
     const longest = new Map<string, number | null>();
-    for (const { name, retentionMs = null } of [...registry.published(), ...published]) {
+    for (const { name, retentionMs = null } of this.#deployed()) {
       const knownMs = longest.has(name) ? (longest.get(name) ?? retention.ageMs) : 0;
       if ((retentionMs ?? retention.ageMs) > knownMs) longest.set(name, retentionMs);
     }
