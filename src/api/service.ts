@@ -25,6 +25,8 @@ export interface CallBounds {
   readonly abortSignal: AbortSignal | undefined;
   /** Deduplicates a call that changes something, when its caller repeats it. @defaultValue a new id */
   readonly requestId?: Uint8Array | undefined;
+  /** The run whose step makes a start. @defaultValue none */
+  readonly caller?: { readonly workflowId: string; readonly runNumber: number } | undefined;
 }
 
 /** Bounds and consistency of a read. */

@@ -220,7 +220,7 @@ export type Effect =
 /**
  * Result of a RunStart.
  *
- * A start with a signal or a debounce has two more outcomes. `closing`: the run is about to end, and the start may be retried.
+ * A start with a message, a debounce or `awaitsEnd` has two more outcomes. `closing`: the run is about to end, and the start may be retried.
  * `historyLimit`: the signal would have made the run's history too large. A fork can also be `notFound`: its source run is no longer
  * retained. Or it is `stale`: a run that its plan depends on has changed, and the caller plans it again with the same request id.
  */

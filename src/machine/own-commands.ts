@@ -20,6 +20,7 @@ import {
   type TimerFired,
   type UpdateCompleted,
 } from "../model/commands/command.ts";
+import type { RunFlag } from "../model/run-record.ts";
 import { RUN_FLAGS } from "../model/run-record.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import { unreachable } from "../util/assert.ts";
@@ -115,7 +116,7 @@ export function applyToRun(
     case "RunParked":
       return suspend(run, command, changes);
     case "RunClosing":
-      return close(run, changes);
+      return close(run, changes, command.onlyCleanUp ? "cleaningUp" : "closing");
     case "AttributesSet":
       return setAttributes(run, { ...entry, command }, changes);
     case "StreamWrite":
@@ -194,10 +195,10 @@ function suspend(run: MachineRun, { seq }: RunParked, changes: BatchChanges): Co
   return APPLIED;
 }
 
-/** Makes the run reject further signals and updates. */
-function close(run: MachineRun, changes: BatchChanges): CommandResult {
-  if (run.is("closing")) return REPEATED;
-  run.setFlag("closing");
+/** Makes the run reject further signals and updates, or records its clean-up. */
+function close(run: MachineRun, changes: BatchChanges, flag: RunFlag = "closing"): CommandResult {
+  if (run.is(flag)) return REPEATED;
+  run.setFlag(flag);
   putRunRecord(run, changes);
   return APPLIED;
 }

@@ -8,10 +8,10 @@
 
 import type { RunStatusName } from "../model/base/names.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
-import type { IfClosed, IfRunning } from "../model/commands/command.ts";
+import type { IfClosed, IfRunning, RunStart } from "../model/commands/command.ts";
 import type { StartOutcome } from "../model/commands/command-choices.ts";
 import { unreachable } from "../util/assert.ts";
-import type { StartResult } from "./effects.ts";
+import type { ActiveRun, StartResult } from "./effects.ts";
 
 /** The newest run of a workflow id. */
 export interface NewestRun {
@@ -43,6 +43,12 @@ export function decideStart(start: RequestedStart, newest: NewestRun | null): St
   if (isRunning) return start.ifRunning === "fail" ? "alreadyRunning" : "existing";
   // `startNewIfFailed` is rejected after a successful run.
   return start.ifClosed === "useExisting" ? "existing" : "alreadyClosed";
+}
+
+/** True if a start is for the run after this one, which is cancelled, or cleans up and would not handle the start's message. */
+export function mustAwaitEnd(start: RunStart, run: ActiveRun | undefined): boolean {
+  if (start.awaitsEnd !== true || run === undefined) return false;
+  return run.cancelRequested || (run.is("cleaningUp") && Boolean(start.signal ?? start.update));
 }
 
 function isSameWorkflow(

@@ -67,7 +67,7 @@ import {
   runningRecord,
 } from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
-import { decideStart, startResult } from "./start-policy.ts";
+import { decideStart, mustAwaitEnd, startResult } from "./start-policy.ts";
 import { refusesMessage } from "./unhandled.ts";
 
 /** Starts a run or reports the existing one. A repeated request gets its first outcome. */
@@ -129,6 +129,8 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
     if (message !== undefined) deliver(run, command, message, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);
   }
+  if (mustAwaitEnd(command, changes.runs.get(workflowId)))
+    return startResult({ outcome: "closing", runNumber: newestNumber }, newest);
   const outcome = decision === "existing" ? deliverToFound(command, changes) : decision;
   return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
 }

@@ -569,6 +569,8 @@ export const RUN_FLAGS = {
   hasMessages: 8192,
   /** It is a fork that has taken over the `leftParked` of its source, and may still get results for them. */
   inheritsParked: 16_384,
+  /** Only its clean-up keeps it from ending. Not set after a cancellation. */
+  cleaningUp: 32_768,
 } as const;
 
 /** The name of a flag. */

@@ -80,4 +80,6 @@ export const LEVELS = {
   leftSagas: 6,
   /** `keptKeys`, `newKeys`, `restartedChildren` and `pendingBefore` of a fork, and a seed for its first turn. Older members would not store or use them. */
   forkKeys: 6,
+  /** `RunStart.awaitsEnd` and `RunClosing.onlyCleanUp`. Until then, a start goes to a run that is ending. */
+  endingRuns: 6,
 } as const;

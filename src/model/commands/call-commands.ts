@@ -72,6 +72,8 @@ export interface RunStart extends RunRef {
   readonly signal?: FirstSignal | undefined;
   /** An update that is delivered before any other message. Never set with `signal`. Needs level 5. */
   readonly update?: FirstUpdate | undefined;
+  /** The caller can wait for the end of a run that is ending; see `mustAwaitEnd`. @defaultValue false */
+  readonly awaitsEnd?: boolean | undefined;
   /** Initial search attributes. @defaultValue none */
   readonly searchable?: readonly Attribute[] | undefined;
   /** Time for which a schedule has started the run, in ms since 1970. */
@@ -376,6 +378,7 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     trace: command.trace ?? null,
     metadata: command.metadata ?? null,
     onFailure: command.onFailure ?? null,
+    awaitsEnd: command.awaitsEnd || null,
   };
 }
 
@@ -428,6 +431,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     debounceMaxMs === null ? null : { debounceMaxMs },
     wire.debounceKey ? { debounceKey: name(wire.debounceKey, "RunStart.debounceKey") } : null,
     wire.trace ? { trace: text(wire.trace, "RunStart.trace") } : null,
+    flag(wire.awaitsEnd, "RunStart.awaitsEnd") ? { awaitsEnd: true } : null,
   );
 }
 

@@ -38,7 +38,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 /** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
   // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace,
-  // metadata, on_failure, update.
+  // metadata, on_failure, update, awaits_end.
   [
     1,
     new Map([
@@ -56,6 +56,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [28, 4],
       [29, 4],
       [30, 5],
+      [31, LEVELS.endingRuns],
     ]),
   ],
   // Checkpoint.unparked_by is not listed, because it follows a parking, and every checkpoint would have to be scanned.
@@ -141,6 +142,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [8, 5],
     ]),
   ],
+  // RunClosing: only_clean_up.
+  [31, new Map([[3, LEVELS.endingRuns]])],
   // Admit: next_in_cycle.
   [32, new Map([[4, 3]])],
   // RunFork: place, open_children, inherits, relatives.

@@ -183,6 +183,8 @@ export interface TerminateRun extends RunRef {
 /** The function has returned but handlers are still running, so the run rejects further signals and updates. Not a history event. */
 export interface RunClosing extends RunRef {
   readonly type: "RunClosing";
+  /** Sets the flag `cleaningUp` instead, which rejects no message. @defaultValue false */
+  readonly onlyCleanUp?: boolean | undefined;
 }
 
 /** The result of an update handler. */
@@ -375,7 +377,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       requestId: id(wire.requestId, "UpdateCompleted.requestId"),
     }),
   }),
-  RunClosing: tableForm(31, "RunClosing", REF_FIELDS),
+  RunClosing: tableForm(31, "RunClosing", { ...REF_FIELDS, onlyCleanUp: optional(flag) }),
   RunContinueAsNew: commandForm(22, "runContinueAsNew", {
     message: raftwork.RunContinueAsNew,
     toWire: ({ kept, start, owed = [], ...rest }: RunContinueAsNew) => ({

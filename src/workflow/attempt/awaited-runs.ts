@@ -1,5 +1,5 @@
 /** The runs that the steps on this node are waiting for through their clients. A leader that is short of memory loads those first. */
-import type { RunTarget, WorkflowService } from "../../api/service.ts";
+import type { CallBounds, RunTarget, WorkflowService } from "../../api/service.ts";
 
 /** For each running step, the workflow ids that it waits for, the longest awaited first. */
 export type Awaited = readonly (readonly string[])[];
@@ -10,15 +10,21 @@ const WAITS = new Set<unknown>(["ending", "updateOutcome", "events", "stream"]);
 const REPORTED_MAX = 16;
 
 type Call = (target: RunTarget | string, ...rest: unknown[]) => Promise<unknown>;
-type Attempt = { readonly hasEnded: boolean };
+type Attempt = {
+  readonly hasEnded: boolean;
+  readonly slot: { readonly run: CallBounds["caller"] };
+};
 
 /** The open waits of one group's attempts. */
 export class AwaitedRuns {
   readonly #waits = new Map<Attempt, Map<Promise<unknown>, string>>();
 
-  /** Returns a service whose waits count as those of `attempt`. */
+  /** Returns a service whose waits and starts count as those of `attempt`. */
   watch(service: WorkflowService, attempt: Attempt): WorkflowService {
+    const start: WorkflowService["start"] = (request, bounds) =>
+      service.start(request, { ...bounds, caller: attempt.slot.run });
     const get = (_: unknown, name: string): unknown => {
+      if (name === "start") return start;
       const member: unknown = Reflect.get(service, name);
       if (typeof member !== "function") return member;
       const call = member.bind(service) as Call;

@@ -59,7 +59,6 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import {
@@ -113,6 +112,7 @@ import {
 import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
 import type { EventVisitor, RunReader } from "./run-reader.ts";
 import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
+import { type StartWaitOptions, startOrJoin, wantsLiveRun } from "./start-waits.ts";
 import { refuseIfParked, settleStep } from "./step-calls.ts";
 import { StreamCalls } from "./stream-calls.ts";
 import { UnhandledCalls } from "./unhandled-calls.ts";
@@ -155,14 +155,15 @@ export class GroupCalls implements WorkflowService {
   constructor(options: GroupCallsOptions) {
     this.#options = options;
     this.#inFlight = { scheduler: options.scheduler, calls: new ChurnSet() };
+    this.queries = new QueryCalls(options);
     this.#startOptions = {
       ...options,
+      queries: this.queries,
       propose: (bounds, proposal) => this.#propose(bounds, proposal),
       acceptOf: (command) => this.#acceptOf(command),
       ended: (run, bounds) => this.ending(run, bounds),
     };
     this.waits = new RunWaits(options);
-    this.queries = new QueryCalls(options);
     this.verdicts = new MessageVerdicts(options, this.queries);
     this.unhandled = new UnhandledCalls(options, this.verdicts);
     this.updates = new UpdateCalls(options);
@@ -637,15 +638,11 @@ export class GroupCalls implements WorkflowService {
   }
 }
 
-interface StartCallOptions {
+interface StartCallOptions extends StartWaitOptions {
   readonly ids: IdSource;
-  readonly applyLoop: ApplyLoop;
   readonly historyLimits: HistoryLimits;
-  readonly scheduler: Scheduler;
   readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
   readonly acceptOf: (call: Command) => Accept | undefined;
-  /** Resolves when a run has ended. */
-  readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
 
 /** Starts a run, or finds the existing one. */
@@ -655,8 +652,17 @@ function startRun(
   options: StartCallOptions,
 ): Promise<StartAnswer> {
   const start = new StartCall(request, bounds, options);
-  const mayJoin = (request.signal ?? request.update ?? request.debounceMs) !== undefined;
-  return mayJoin ? startOrJoin(start, bounds, options) : options.propose(bounds, start);
+  const mayJoin = (request.update ?? request.debounceMs) !== undefined;
+  if (!mayJoin && !wantsLiveRun(start.request)) return options.propose(bounds, start);
+  const propose = (command: RunStart, left: CallBounds): Promise<CommandResult> =>
+    options.propose(left, {
+      request: command,
+      name: start.name,
+      encode: (knownLevel) => encodeStart(command, knownLevel),
+      acceptOf: () => options.acceptOf(command),
+      answer: (result) => result,
+    });
+  return startOrJoin(start.request, bounds, propose, options).then((one) => start.answer(one));
 }
 
 type TracedStart = StartRequest & Pick<RunStart, "trace">;
@@ -717,39 +723,6 @@ class StartCall implements ProposedCallOptions<StartAnswer> {
   }
 }
 
-/**
- * Starts a run with a first message or a debounce. An existing run that is about to end accepts no message or input: the start is then
- * repeated after its end, and creates the next run. It fails only if that run did not end in time.
- */
-async function startOrJoin(
-  start: StartCall,
-  bounds: CallBounds,
-  { scheduler, propose, acceptOf, ended }: StartCallOptions,
-): Promise<StartAnswer> {
-  const { request, name } = start;
-  const until = scheduler.now() + bounds.timeoutMs;
-  const left = (): CallBounds => ({
-    ...bounds,
-    timeoutMs: Math.max(0, until - scheduler.now()),
-  });
-  for (;;) {
-    const result = await propose<CommandResult>(left(), {
-      request,
-      name,
-      encode: (knownLevel) => start.encode(knownLevel),
-      acceptOf: () => acceptOf(request),
-      answer: (outcome) => outcome,
-    });
-    if (result.type !== "start" || result.outcome !== "closing") return start.answer(result);
-    try {
-      await ended({ workflowId: request.workflowId, runNumber: result.runNumber }, left());
-    } catch (error) {
-      if (error instanceof WaitTimeoutError) return start.answer(result);
-      throw error;
-    }
-  }
-}
-
 /** Maximum number of keys in a queue's description. */
 const KEYS_MAX = 100;
 
@@ -800,6 +773,7 @@ function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
     rules: rulesAt(knownLevel),
     searchable: knownLevel >= LEVELS.searchable ? start.searchable : undefined,
     trace: knownLevel >= LEVELS.trace ? start.trace : undefined,
+    awaitsEnd: knownLevel >= LEVELS.endingRuns ? start.awaitsEnd : undefined,
   });
 }
 

@@ -12,7 +12,7 @@ import {
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
-import { decideStart } from "../../machine/start-policy.ts";
+import { decideStart, mustAwaitEnd } from "../../machine/start-policy.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
 import {
   type Command,
@@ -247,7 +247,8 @@ export class UpdateGate {
     if (isRepeat || run?.status !== "running" || decideStart(start, run) !== "existing")
       return { isFree: false, changes: { update } };
     // Apply refuses it, and the caller waits for the end of the run.
-    if (run.flags & RUN_FLAGS.closing) return { isFree: true, changes: { update } };
+    if (run.flags & RUN_FLAGS.closing || mustAwaitEnd(start, machine.activeRun(run.workflowId)))
+      return { isFree: true, changes: { update } };
     const passed = await this.#validated({ ...message, payload: sent }).catch((error: unknown) => {
       // The next run gets the update.
       if (error instanceof RunEndedError) return null;

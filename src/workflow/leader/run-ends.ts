@@ -80,6 +80,7 @@ export class RunEnds {
       const { call, continuation } = executor;
       // With continue-as-new, the next run receives later signals.
       if (call.isCalledLate && continuation.next === null) this.#close(slot, executor);
+      if (call.isCleaningUp && continuation.next === null) this.#noteCleanUp(slot, executor);
       return false;
     }
     const { term } = this.#owner;
@@ -212,6 +213,15 @@ export class RunEnds {
         },
       },
     );
+  }
+
+  /** Records a clean-up in the state, for starts with a message. Pending assignments alone are not worth a command. */
+  #noteCleanUp(slot: RunSlot, executor: RunExecutor): void {
+    const isKnown = slot.run.cancelRequested || slot.run.is("cleaningUp");
+    if (isKnown || this.#owner.knownLevel < LEVELS.endingRuns) return;
+    if ([...executor.pending()].every(({ work }) => work.type === "assign")) return;
+    const command = { type: "RunClosing", ...refOf(slot), onlyCleanUp: true } as const;
+    this.#owner.proposeOwn(slot, command, NO_OWNER);
   }
 
   /** Returns the ending of a closing run whose handlers wait only for signals, which can no longer arrive. */

@@ -559,6 +559,8 @@ export class NaiveMachine {
       else if (!isNew) outcome = command.ifClosed === "useExisting" ? "existing" : "alreadyClosed";
     }
     const number = last?.runNumber ?? 0;
+    const isCancelled = last?.status === "running" && last.cancelRequested;
+    if (isCancelled && command.awaitsEnd) return `closing ${number}`;
     if (outcome === "existing" && command.signal !== undefined) {
       if (last?.status !== "running") return `alreadyClosed ${number}`;
       if (last.closing) return `closing ${number}`;

@@ -106,7 +106,7 @@ export class RandomLog {
       ...random.pick([
         {},
         {},
-        {},
+        { awaitsEnd: true },
         { retentionMs: 3 },
         { runTimeoutMs: 9 },
         { startDelayMs: 4 },

@@ -22,7 +22,6 @@ import type {
   QueueSet,
   Resume,
   Retire,
-  RunClosing,
   RunComplete,
   RunContinueAsNew,
   RunFail,
@@ -190,6 +189,7 @@ const start: fc.Arbitrary<RunStart> = fc.record(
         queue: "mail",
       })
       .map((handler) => Uint8Array.from(encodeFailureHandler(handler))),
+    awaitsEnd: fc.constant(true),
     trace: fc.constantFrom(
       `{"traceparent":"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}`,
     ),
@@ -463,7 +463,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     attributes: fc.array(attribute, { maxLength: 3 }),
     removed: fc.array(fc.constantFrom("stage", "total"), { maxLength: 2 }),
   }),
-  fc.record<RunClosing>({ type: fc.constant("RunClosing" as const), ...ref }),
+  fc.record(
+    { type: fc.constant("RunClosing" as const), ...ref, onlyCleanUp: fc.constant(true) },
+    { requiredKeys: ["type", "workflowId", "runId"] },
+  ),
   retire,
   fc.record<MemberJoin>(
     {

@@ -1,0 +1,164 @@
+/** Goal: a start that meets an ending run reaches the next run, and never holds that end up. Method: runs with slow clean-ups, in every mode. */
+import { defineWorkflow, type StepContext, type StepOptions } from "raftwork";
+import { expect } from "vitest";
+import { errorOf } from "../support/promises.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { CALL_MODES, describeModes, openIn, withQuickCluster } from "./modes.ts";
+
+const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, cleanUpMs: number) => {
+  const items: unknown[] = [];
+  ctx.onSignal("item", (_scoped, item) => void items.push(item));
+  ctx.onSignal("crash", () => Promise.reject(new Error("bug")));
+  ctx.onUpdate("count", { handle: () => items.length });
+  await ctx.saga("open", async (saga) => {
+    try {
+      await saga.waitForSignal("close");
+    } finally {
+      await saga.scope(
+        "tidy",
+        async (scoped) => {
+          await scoped.waitForSignal("tidied", { timeout: cleanUpMs });
+        },
+        { shield: true },
+      );
+    }
+  });
+  return items;
+});
+
+const ada = { workflowId: "ada" };
+const anew = { ...ada, ifClosed: "startNew" } as const;
+const item = (payload: number) => ({
+  ...ada,
+  signal: { name: "item", payload, signalId: `${payload}` },
+});
+const NEXT = { runNumber: 2, started: true };
+const SAME = { runNumber: 1, started: false };
+
+/** A workflow whose compensation calls `undo`. */
+function booking(undo: (step: StepContext) => Promise<unknown>, options: StepOptions = {}) {
+  return defineWorkflow({ name: "booking", version: 1 }, async (ctx) => {
+    try {
+      await ctx.sleep("1d");
+    } finally {
+      await ctx.scope(
+        "tidy",
+        (scoped) => scoped.step("undo", async (step) => void (await undo(step)), options),
+        { shield: true },
+      );
+    }
+  });
+}
+
+describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
+  async function ending(cleanUpMs: number, by: "cancel" | "crash" = "cancel") {
+    const lines: LogLine[] = [];
+    const runtime = await openIn(mode, [inbox], { logger: recordingLogger(lines) });
+    const run = await runtime.startWorkflow(inbox, cleanUpMs, item(0));
+    if (by === "cancel") await run.cancel();
+    else await run.signal("crash").then(() => runtime.sleep(100 + mode.lateMs));
+    const warnings = () => lines.filter(({ message }) => message.includes("has not ended"));
+    return Object.assign(runtime, { run, warnings });
+  }
+
+  for (const options of [
+    anew,
+    { ...anew, ifRunning: "fail" },
+    { ...ada, ifClosed: "startNewIfFailed" },
+    { ...ada, debounce: { wait: 1 } },
+  ] as const) {
+    test(`a start with ${JSON.stringify(options)} after a cancel starts the next run`, async () => {
+      await using runtime = await ending(2000);
+      expect(await runtime.startWorkflow(inbox, 1, options)).toMatchObject(NEXT);
+      expect(await runtime.run.describe()).toMatchObject({ status: "cancelled" });
+      expect(runtime.warnings()).toEqual([]);
+    });
+  }
+
+  for (const by of ["cancel", "crash"] as const) {
+    test(`concurrent signals with start after a ${by} reach one next run, each once`, async () => {
+      await using runtime = await ending(3000, by);
+      const sent = Array.from({ length: 20 }, (_, at) => at + 1);
+      const runs = await Promise.all(
+        [...sent, ...sent].map((one) => runtime.startWorkflow(inbox, 1, item(one))),
+      );
+      expect(runs.filter(({ started }) => started)).toMatchObject([NEXT]);
+      await runtime.getRun("ada").signal("close");
+      const items = await runtime.getRun(inbox, "ada").waitForCompletion();
+      expect(items).toHaveLength(sent.length);
+      expect(new Set(items)).toEqual(new Set(sent));
+    });
+
+    test(`an update with start after a ${by} goes to the next run`, async () => {
+      await using runtime = await ending(3000, by);
+      expect(await runtime.updateWithStart(inbox, { ...ada, input: 1 }, "count")).toBe(0);
+    });
+  }
+
+  test("a plain start, a repeated signal and a signal that the clean-up awaits do not wait", async () => {
+    await using runtime = await ending(8000);
+    for (const options of [ada, item(0), { ...ada, signal: { name: "tidied" } }])
+      expect(await runtime.startWorkflow(inbox, 1, options)).toMatchObject(SAME);
+    expect(runtime.warnings()).toEqual([]);
+  });
+
+  test("a start from a workflow does not wait, and one from another run's step does", async () => {
+    const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => [
+      (await ctx.startWorkflow(inbox, 1, anew)).runNumber,
+      await ctx.step(
+        "start",
+        async ({ client }) => (await client.startWorkflow(inbox, 1, anew)).runNumber,
+      ),
+    ]);
+    await using runtime = await ending(5000);
+    expect(await runtime.runWorkflow(runtime.registerWorkflow(other))).toEqual([1, 2]);
+  });
+
+  for (const name of ["booking", "trip"]) {
+    test(`a step does not wait for the end of the ${name} that waits for it`, async () => {
+      const lines: LogLine[] = [];
+      const child = booking(({ client }) => client.startWorkflow(name, undefined, item(1)));
+      const trip = defineWorkflow({ name: "trip", version: 1 }, async (ctx) => ctx.runChild(child));
+      await using runtime = await openIn(mode, [child, trip], { logger: recordingLogger(lines) });
+      const run = await runtime.startWorkflow(name, undefined, ada);
+      await runtime.sleep(100 + mode.lateMs);
+      await run.cancel();
+      await errorOf(run.waitForCompletion({ timeout: "5s" }));
+      expect(await run.describe()).toMatchObject({ status: "cancelled" });
+      expect(await runtime.countRuns({ workflowName: name })).toBe(1);
+    });
+  }
+
+  test("a step that starts its own id through another client stays within its timeout", async () => {
+    const options = { timeout: "4s", retry: { maximumAttempts: 1 } } as const;
+    const own = booking(
+      (): Promise<unknown> => runtime.startWorkflow("booking", undefined, item(1)),
+      options,
+    );
+    await using runtime = await openIn(mode, [own], { stepGrace: 0 });
+    const run = await runtime.startWorkflow(own, undefined, ada);
+    await run.cancel();
+    await errorOf(run.waitForCompletion());
+    expect((await runtime.listRuns()).runs).toMatchObject([{ status: "cancelled" }]);
+  });
+
+  test("an update goes to the next run although the ending one waits for room in the cache", async () => {
+    const entity = defineWorkflow({ name: "entity", version: 1 }, async (ctx, idleMs: number) => {
+      ctx.onUpdate("run", { handle: () => ctx.runNumber });
+      ctx.onSignal("nap", (scoped) => scoped.sleep("4s"));
+      ctx.onSignal("work", (scoped) => scoped.step("work", () => new Promise<void>(() => {})));
+      await ctx.sleep(idleMs);
+    });
+    const options = { maxResidentRuns: 2, idleEviction: 100, stepGrace: 0 };
+    await using runtime = await openIn(mode, [entity], options);
+    const busy = await Promise.all(
+      Array.from({ length: 100 }, () => runtime.startWorkflow(entity, 60_000)),
+    );
+    const run = await runtime.startWorkflow(entity, 1, { ...ada, signal: { name: "nap" } });
+    await runtime.sleep("2s");
+    await run.signal("nap");
+    await runtime.sleep("1s");
+    await Promise.all(busy.map((one) => one.signal("work")));
+    expect(await runtime.updateWithStart(entity, { ...ada, input: 1 }, "run")).toBe(2);
+  });
+});
