@@ -56,6 +56,8 @@ export class TestPump {
   /** The real time that steps get, and the value of `changes` for which it was given. */
   #grace = { changes: -1, from: 0, turns: 0 };
   readonly #held: Promise<unknown>[] = [];
+  /** The real time at which each pending schema was called. */
+  readonly #validations = new Map<Promise<unknown>, number>();
 
   constructor(options: TestPumpOptions) {
     this.#options = options;
@@ -100,6 +102,14 @@ export class TestPump {
     this.#held.push(work);
   }
 
+  /** Gives an asynchronous schema the real time of a step with pending I/O. Unlike a step, it has no timeout that a test would wait for. */
+  track(validation: Promise<unknown>): void {
+    this.#options.steps.track(validation);
+    this.#validations.set(validation, systemScheduler.now());
+    const ended = (): boolean => this.#validations.delete(validation);
+    validation.then(ended, ended);
+  }
+
   #ended(awaiting: Awaiting): void {
     this.#calls += 1;
     this.#awaiting.delete(awaiting);
@@ -108,7 +118,7 @@ export class TestPump {
   #start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    validationWatchers.add(this.#options.steps);
+    validationWatchers.add(this);
     // The node's callbacks run in this loop, and must not inherit the async context of the caller that starts it.
     detached(() => this.#run()).then(
       () => {
@@ -125,7 +135,7 @@ export class TestPump {
 
   #stopped(): void {
     this.#isRunning = false;
-    validationWatchers.delete(this.#options.steps);
+    validationWatchers.delete(this);
   }
 
   async #run(): Promise<void> {
@@ -170,7 +180,9 @@ export class TestPump {
     const { from, turns } = this.#grace;
     const spentMs = systemScheduler.now() - from;
     if (spentMs < realTimeMs || turns < realTimeMs * TURNS_PER_MS) return true;
-    return spentMs < realTimeMs * AT_WORK_FACTOR && steps.areAtWork;
+    const since = systemScheduler.now() - realTimeMs * AT_WORK_FACTOR;
+    if ([...this.#validations.values()].some((calledAt) => calledAt > since)) return true;
+    return from > since && steps.areAtWork;
   }
 
   #rejectAll(error: Error): void {

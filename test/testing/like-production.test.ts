@@ -1,6 +1,6 @@
 /** Goal: a test with the kit shows what production would do. Method: mocks, retention and schemas, on one node and on three. */
 import { setTimeout as delay } from "node:timers/promises";
-import { defineWorkflow, signal } from "raftwork";
+import { defineWorkflow, query, signal, update } from "raftwork";
 import { TestCluster, TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
@@ -81,6 +81,20 @@ describe.each(KITS)("$kit", ({ open }) => {
     await runtime.getRun(run.workflowId).signal("go", 1);
     expect(await run.waitForCompletion()).toBe(2);
     expect(runtime.now() - from).toBeLessThan(5000);
+  });
+
+  test("a query and an update wait for a schema that takes longer than stepGrace", async () => {
+    // Like a pooled connection, this timer is no new resource of the process.
+    const slow = z.number().refine(() => delay(500, true, { ref: false }));
+    const messages = { queries: { read: query(slow) }, updates: { write: update(slow) } };
+    const entity = defineWorkflow({ name: "entity", version: 1, ...messages }, async (ctx) => {
+      ctx.onQuery("read", (value) => value);
+      ctx.onUpdate("write", { handle: (value) => value });
+      await ctx.sleep("1d");
+    });
+    await using runtime = await open({ workflows: [entity] });
+    const run = await runtime.startWorkflow(entity);
+    expect(await Promise.all([run.query("read", 1), run.update("write", 2)])).toEqual([1, 2]);
   });
 });
 
