@@ -169,6 +169,7 @@ export type {
   QueueDescription,
   QueueKeyDescription,
   QueueUpdateOptions,
+  StepQueueDescription,
   WorkflowQueue,
 } from "./api/queue-handle.ts";
 /** The application's own classes in values. */

@@ -54,6 +54,12 @@ export interface StepOptions {
   runOn?: "any" | "auto" | "leader" | "others" | { readonly label: string } | undefined;
   /** Cluster-wide limits, created with `defineQueue`. The step waits until every queue has capacity. @defaultValue none */
   queue?: Queue | readonly Queue[] | undefined;
+  /**
+   * Groups the steps of a queue, such as those of one customer: `perKey` limits each group, and the groups take turns. Needs `queue`. The
+   * `queueKey` of the run does not apply to its steps.
+   * @defaultValue none: `perKey` does not limit the step
+   */
+  queueKey?: string | undefined;
   /** Among steps that wait for the same capacity, the one with the highest priority starts first. @defaultValue 0 */
   priority?: number | undefined;
   /**

@@ -7,15 +7,30 @@ import type { CallOptions, DescribeOptions } from "./run.ts";
 import type { CallBounds, QueueChange, WorkflowService } from "./service.ts";
 import { callBounds, readBounds } from "./start-request.ts";
 
-/** Run counts for one key of a queue. */
+/** Numbers of runs or steps for one key of a queue. */
 export interface QueueKeyDescription {
-  /** The `queueKey`; null for runs without one. */
+  /** The `queueKey`; null for those without one. */
   readonly key: string | null;
   readonly waiting: number;
   readonly running: number;
 }
 
-/** Status of a queue. */
+/** The steps of a queue, as the leader knows them. */
+export interface StepQueueDescription {
+  readonly name: string;
+  /** Number of steps that wait for capacity. A step that waits for a retry is not counted. */
+  readonly waiting: number;
+  /** Number of steps that hold a slot. */
+  readonly running: number;
+  /** The limits that one of these steps has named; null if there are no steps. */
+  readonly limits: QueueLimitOptions | null;
+  /** The 100 keys with the most waiting steps, longest first. */
+  readonly keys: readonly QueueKeyDescription[];
+  /** Number of keys that have steps. */
+  readonly keyCount: number;
+}
+
+/** Status of a queue. All fields but `steps` are about runs. */
 export interface QueueDescription {
   readonly name: string;
   /** If true, no run starts until `resume`. */
@@ -30,6 +45,8 @@ export interface QueueDescription {
   readonly areLimitsSet: boolean;
   /** Run counts by key; null if there are more than 100 keys. */
   readonly keys: readonly QueueKeyDescription[] | null;
+  /** The steps that use the queue; null if the leader did not report them, or for a local read on another node. */
+  readonly steps: StepQueueDescription | null;
 }
 
 /** Options of `queue.update`. */
@@ -41,7 +58,7 @@ export interface QueueUpdateOptions extends CallOptions {
   merge?: boolean | undefined;
 }
 
-/** A handle on the runs of one queue. It does not affect steps that use the queue. */
+/** A handle on one queue. `pause` and `update` apply to its runs, and not to its steps. */
 export interface WorkflowQueue {
   readonly name: string;
   /**

@@ -19,7 +19,7 @@ export interface QueueLimitOptions {
   /** Maximum number of starts per time window. @defaultValue no limit */
   readonly rate?: RateOptions | undefined;
   /**
-   * Limits for the runs of each `queueKey`. Runs without a key count as one key. Steps have no keys.
+   * Limits for the runs or steps of each `queueKey`. Runs without a key count as one key; steps without one are not limited by this.
    * @defaultValue no limit
    */
   readonly perKey?:
@@ -43,8 +43,8 @@ export interface Queue extends QueueOptions {}
  * Defines cluster-wide limits for workflow runs or steps. The leader enforces them across all nodes, and the queue needs no registration.
  * Runs and steps of one queue are counted separately.
  *
- * Limits on runs hold even if nodes die. Limits on steps may be exceeded for less than a second after a leader dies, while the steps that
- * it started overlap with new ones.
+ * Limits on runs, and `perKey` on steps, hold even if nodes die. Other limits on steps may be exceeded after a leader dies, while the steps
+ * that it started in its last second overlap with new ones.
  * @throws {InvalidArgumentError} naming the invalid option.
  *
  * @example
@@ -112,12 +112,9 @@ export function shownLimits(limits: QueueLimits | null): QueueLimitOptions | nul
   };
 }
 
-/** The limits of a queue that apply to steps. */
-export interface StepQueue {
+/** A queue of a step. */
+export interface StepQueue extends QueueLimits {
   readonly name: string;
-  /** Infinity for no limit. */
-  readonly concurrency: number;
-  readonly rate: QueueRate | null;
 }
 
 /** Validates the queues of a step. @throws {InvalidArgumentError} naming the invalid queue. */
@@ -132,10 +129,9 @@ export function checkStepQueues(
 
 function stepQueue(options: Queue, field: string): StepQueue {
   const { name, limits } = checkQueue(options, field);
-  const { concurrency = Infinity, rate = null } = limits;
-  if (concurrency < Infinity || rate !== null) return { name, concurrency, rate };
-  const expected = "a queue with a concurrency or a rate: steps have no keys";
-  throw new InvalidArgumentError({ field, expected, found: "one with limits per key only" });
+  // No spread, which would take more memory for each waiting step.
+  const { concurrency, rate, keyConcurrency, keyRate } = limits;
+  return { name, concurrency, rate, keyConcurrency, keyRate };
 }
 
 /** Validates a rate. @throws {InvalidArgumentError} naming the field. */

@@ -18,6 +18,7 @@ import type { CountRequest } from "../model/run-tally.ts";
 import type { Attribute } from "../model/state/attribute.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./description.ts";
+import type { StepQueueDescription } from "./queue-handle.ts";
 
 /** Timeout and abort signal of a call. */
 export interface CallBounds {
@@ -238,6 +239,7 @@ export interface DescribedQueue {
   readonly limits: QueueLimits | null;
   /** True if the limits were set with `update`. */
   readonly areLimitsSet: boolean;
+  readonly steps: StepQueueDescription | null;
   /** Run counts by key; null if there are too many keys. */
   readonly keys:
     | readonly {

@@ -1,4 +1,4 @@
-/** `raftwork queue list`, `describe`, `pause`, `resume` and `limit`: queues of runs. */
+/** `raftwork queue list`, `describe`, `pause`, `resume` and `limit`. */
 import type { QueueAnswer, QueueLimitsAnswer, QueuesAnswer } from "../http/answers.ts";
 import { limitsText } from "../view/queue.ts";
 import { ApiClient, apiPath, type ServerFlags } from "./api-client.ts";
@@ -22,7 +22,6 @@ export interface LimitFlags extends ServerFlags, OutputFlags {
 }
 
 const HEADINGS = [
-  { name: "KEY" },
   { name: "WAITING", isFigure: true },
   { name: "RUNNING", isFigure: true },
 ] as const;
@@ -31,16 +30,24 @@ const HEADINGS = [
 export async function listQueues(flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const screen = new Screen();
-  const headings = [{ name: "QUEUE" }, ...HEADINGS.slice(1), { name: "STATE" }, { name: "LIMITS" }];
+  const headings = [{ name: "QUEUE" }, ...HEADINGS, { name: "STATE" }, { name: "LIMITS" }];
   await screen.show(async () => {
-    const { queues } = await client.request<QueuesAnswer>("/queues");
+    const { queues, stepQueues } = await client.request<QueuesAnswer>("/queues");
     if (flags.json) return { lines: jsonLines(queues) };
-    if (queues.length === 0) return { lines: [], notes: ["No queues found."] };
     const rows = queues.map((queue) => {
       const { name, waiting, running, isPaused, isDefined } = queue;
       const state = isPaused ? "paused" : isDefined ? "active" : "unused";
       return [name, `${waiting}`, `${running}`, state, limitsLine(queue)];
     });
+    for (const steps of stepQueues ?? [])
+      rows.push([
+        steps.name,
+        `${steps.waiting}`,
+        `${steps.running}`,
+        "steps",
+        limitsText(steps.limits ?? {}),
+      ]);
+    if (rows.length === 0) return { lines: [], notes: ["No queues found."] };
     return { lines: tableLines(headings, rows, screen) };
   }, flags.watch);
 }
@@ -58,17 +65,26 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   const screen = new Screen();
   await screen.show(async () => {
     const queue = await client.request<QueueAnswer>(apiPath("queues", name));
-    const warnings = await undefinedNotes(client, queue);
+    const { waiting, running, isPaused, keys, steps } = queue;
+    const warnings = steps?.limits ? [] : await undefinedNotes(client, queue);
     if (flags.json) return { lines: jsonLines([queue]), notes: warnings };
-    const { waiting, running, isPaused, keys } = queue;
     const counts = `${waiting} waiting, ${running} running`;
     const notes = [
       isPaused ? `${counts}; the queue is paused` : counts,
       limitsLine(queue),
       ...warnings,
     ];
-    const rows = (keys ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
-    return { lines: rows.length === 0 ? [] : tableLines(HEADINGS, rows, screen), notes };
+    const table = (name: string, all: QueueAnswer["keys"]): string[] => {
+      const rows = (all ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
+      return rows.length === 0 ? [] : tableLines([{ name }, ...HEADINGS], rows, screen);
+    };
+    if (!steps?.limits) return { lines: table("KEY", keys), notes };
+    const ofSteps = `steps: ${steps.waiting} waiting, ${steps.running} running; ${limitsText(steps.limits)}`;
+    const lines = [...table("KEY", keys), ...table("STEP KEY", steps.keys)];
+    return {
+      lines,
+      notes: queue.isDefined || waiting + running > 0 ? [...notes, ofSteps] : [ofSteps],
+    };
   }, flags.watch);
 }
 

@@ -400,7 +400,8 @@ export class RemoteService implements api.WorkflowService {
     const { isPaused, waiting, running, areLimitsSet } = queue;
     const limits = queue.limits && checkLimits(queue.limits as QueueLimitOptions, "limits");
     const keys = queue.keys?.map((one) => ({ ...one, key: one.key ?? "" })) ?? null;
-    return { isPaused, waiting, running, areLimitsSet, limits, keys };
+    const steps = (queue.steps ?? null) as api.DescribedQueue["steps"];
+    return { isPaused, waiting, running, areLimitsSet, limits, keys, steps };
   }
 
   now(): number {

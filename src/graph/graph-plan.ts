@@ -154,8 +154,10 @@ export function checkGraphNode(input: unknown, field: string): AnyGraphNode {
     functions.execute = (_ctx: object, state: unknown, config: unknown): unknown =>
       run.call(node, state, config);
   }
-  // Other fields of a class instance are not options, and are ignored.
-  const keys = isClass ? STEP_OPTIONS : Object.keys(node).filter((key) => !OWN_KEYS.has(key));
+  // Other fields of a class instance are not options, and are ignored. So is a `queueKey` without a queue, a common name for a field.
+  const keys = isClass
+    ? STEP_OPTIONS.filter((key) => key !== "queueKey" || node["queue"] !== undefined)
+    : Object.keys(node).filter((key) => !OWN_KEYS.has(key));
   const options = keys.flatMap((key): Array<[string, unknown]> => {
     return node[key] === undefined ? [] : [[key, node[key]]];
   });

@@ -507,7 +507,7 @@ export interface QueueLimitsAnswer {
   readonly concurrency?: number | undefined;
   /** `per` is in ms, or a string such as "1m". */
   readonly rate?: { readonly limit: number; readonly per: number | string } | undefined;
-  /** Limits for the runs that share a `queueKey`. */
+  /** Limits for the runs or steps that share a `queueKey`. */
   readonly perKey?: Omit<QueueLimitsAnswer, "perKey"> | undefined;
 }
 
@@ -534,6 +534,8 @@ export interface QueueAnswer {
         readonly running: number;
       }[]
     | null;
+  /** The steps that use the queue, with their 100 longest keys; null if the leader did not report them. */
+  readonly steps?: StepQueueAnswer | null | undefined;
   /**
    * Only with `?workflowId=`: the estimated position of that run, from 1. Null if it is not ready to start in this queue, or if the cluster
    * has more than 200,000 open runs.
@@ -544,12 +546,21 @@ export interface QueueAnswer {
 /** `GET /queues`: the queues that are defined or have runs or settings, by name. */
 export interface QueuesAnswer {
   readonly asOf: AsOf;
-  readonly queues: readonly (Omit<QueueAnswer, "keys" | "position"> & {
+  readonly queues: readonly (Omit<QueueAnswer, "keys" | "position" | "steps"> & {
     /** The ten keys with the most waiting runs. */
     readonly longestKeys: NonNullable<QueueAnswer["keys"]>;
     /** Number of keys that have runs. */
     readonly keyCount: number;
   })[];
+  /** The 100 queues with the most waiting steps, each with its ten longest keys; null if the leader did not report them. */
+  readonly stepQueues?: readonly StepQueueAnswer[] | null | undefined;
+}
+
+/** The steps that wait or run in a queue. */
+export interface StepQueueAnswer
+  extends Pick<QueueAnswer, "name" | "waiting" | "running" | "limits"> {
+  readonly keys: NonNullable<QueueAnswer["keys"]>;
+  readonly keyCount: number;
 }
 
 // Schedules.

@@ -126,6 +126,8 @@ export interface QueueView extends QueueCounts {
   readonly keys: Iterable<[string, QueueCounts]> & { readonly size: number };
   /** Machine time of the newest stored start that has a key; null if there is none. */
   readonly keyedStartAt: number | null;
+  /** The stored starts, oldest first. */
+  readonly rows: readonly StartRow[];
   countsOf(key: string): QueueCounts;
   /** Returns the start times of one key, or of the whole queue for null. */
   startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
@@ -161,8 +163,7 @@ class QueueState implements QueueView {
   readonly keys: ChurnMap<string, KeyCounts> = new ChurnMap();
   readonly #starts = new StartTimes();
   readonly #startsByKey = new ChurnMap<string, StartTimes>();
-  /** In the order of machine time. */
-  #rows: StartRow[] = [];
+  readonly rows: StartRow[] = [];
 
   constructor(name: string) {
     this.name = name;
@@ -170,7 +171,7 @@ class QueueState implements QueueView {
 
   /** True if the queue has no runs, starts or settings. */
   get isEmpty(): boolean {
-    const isIdle = this.waiting === 0 && this.running === 0 && this.#rows.length === 0;
+    const isIdle = this.waiting === 0 && this.running === 0 && this.rows.length === 0;
     return isIdle && this.record === NOTHING_SET;
   }
 
@@ -201,9 +202,9 @@ class QueueState implements QueueView {
       ofKey.add(machineTime, count);
       this.#startsByKey.set(key, ofKey);
     }
-    const last = this.#rows.at(-1);
+    const last = this.rows.at(-1);
     if (last?.machineTime !== machineTime) {
-      this.#rows.push({ machineTime, counts });
+      this.rows.push({ machineTime, counts });
       return counts;
     }
     const sums = new Map(last.counts);
@@ -215,10 +216,10 @@ class QueueState implements QueueView {
   /** Expires a bounded number of start rows up to a machine time, and returns their machine times. */
   forgetStarts(through: number): number[] {
     let end = 0;
-    while (end < EXPIRED_ROWS_MAX && (this.#rows[end]?.machineTime ?? Infinity) <= through) {
+    while (end < EXPIRED_ROWS_MAX && (this.rows[end]?.machineTime ?? Infinity) <= through) {
       end += 1;
     }
-    const forgotten = this.#rows.splice(0, end);
+    const forgotten = this.rows.splice(0, end);
     for (const { machineTime, counts } of forgotten) {
       if (machineTime === this.keyedStartAt) this.keyedStartAt = null;
       this.#starts.forget(machineTime);
@@ -333,7 +334,7 @@ export function mayStart(run: ActiveRun, machineTime: number): boolean {
 
 /** Admits those of the runs that are still waiting. */
 export function applyAdmit(command: Admit, changes: BatchChanges): CommandResult {
-  const { queue, runs, windowMs, nextInCycle: next } = command;
+  const { queue, runs, windowMs, nextInCycle: next, stepKeys = [] } = command;
   const { machineTime } = changes;
   const counts = new Map<string, number>();
   for (const { workflowId, runId } of runs) {
@@ -344,6 +345,8 @@ export function applyAdmit(command: Admit, changes: BatchChanges): CommandResult
     admit(run, place, changes);
     counts.set(place.key, (counts.get(place.key) ?? 0) + 1);
   }
+  for (const key of stepKeys) counts.set(key, (counts.get(key) ?? 0) + 1);
+  if (stepKeys.length > 0) changes.effects.push({ type: "queueChanged", name: queue });
   noteStarts(queue, { counts, windowMs }, changes);
   if (next === 1) changes.remove(queueCycleKey(queue));
   else if (next !== undefined)

@@ -5,6 +5,7 @@
  * All its data is derived from the state and from effects, so it can be rebuilt after a restart.
  */
 
+import type { StepQueueDescription } from "../api/queue-handle.ts";
 import {
   NonDeterminismError,
   RuntimeClosedError,
@@ -47,6 +48,7 @@ import { ProgressWatch } from "./leader/progress-watch.ts";
 import { isInOldBranch } from "./leader/proposal-tasks.ts";
 import type { RunSlot } from "./leader/run-slot.ts";
 import type { StepDependencies } from "./leader/step-link.ts";
+import { describeStepQueues } from "./leader/step-queue-status.ts";
 import { StepTurn } from "./leader/step-turn.ts";
 import type { WorkerSettings } from "./leader/workers.ts";
 import { AssignedSteps } from "./worker/assigned-steps.ts";
@@ -238,6 +240,12 @@ export class WorkflowEngine implements ExecutorOwner {
     for (const [key, wait, label] of slot === undefined || term === null ? [] : gate.waitsOf(slot))
       if (wait !== "paused" && wait !== "retryDelay") reasons.push([key, wait, label]);
     return { ...stepsOnNode(slot, (run && this.assigned?.attemptsOf(run)) ?? []), reasons };
+  }
+
+  /** Describes one step queue, or all for null. Returns null unless this node leads. */
+  stepQueues(name: string | null): StepQueueDescription[] | null {
+    const { term, workers } = this.#dispatcher;
+    return term === null ? null : describeStepQueues(workers, name);
   }
 
   /** Returns the runs that are blocked here because their histories do not fit this node's code or types. */

@@ -437,6 +437,7 @@ export class WorkflowGroup {
         activeRun: (workflowId) => applyLoop.machine.activeRun(workflowId),
         activeRuns: () => applyLoop.machine.activeRuns(),
       },
+      queues: () => applyLoop.machine.queues,
       proposals: this.#proposals,
       registry: options.registry,
       settings: options.settings,

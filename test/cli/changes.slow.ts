@@ -83,6 +83,20 @@ test.each(["run", "messages", "changes", "queues", "completion"])(
   },
 );
 
+test("the steps of a queue are listed and described", async () => {
+  const queue = defineQueue({ name: "sms", perKey: { rate: { limit: 1, per: "1h" } } });
+  const notify = defineWorkflow({ name: "notify", version: 1 }, async (ctx) =>
+    Promise.all([1, 2, 3].map(() => ctx.step("send", () => {}, { queue, queueKey: "ada" }))),
+  );
+  await served.runtime.startWorkflow(served.runtime.registerWorkflow(notify));
+  await expect
+    .poll(() => served.runtime.getQueue("sms").describe())
+    .toMatchObject({ steps: { waiting: 2, running: 0 } });
+  const text = await shell.run("raftwork queue list; raftwork queue describe sms");
+  expect(text).toMatch(/sms\s+2\s+0\s+steps\s+per key: 1 per .*\nSTEP KEY.*\nada\s+2\s+0\n/);
+  expect(text).toMatch(/0\nsteps: 2 waiting, 0 running; per key: 1 per .*\n$/);
+});
+
 test("causes are listed, also by the bare command in a terminal, and repaired", async () => {
   await Promise.allSettled([1, 2].map((page) => served.runtime.runWorkflow(print, page)));
   const terminal = "Object.assign(process.stdout,{isTTY:true,columns:100,getColorDepth:()=>1})";

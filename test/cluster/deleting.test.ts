@@ -93,16 +93,28 @@ fullTest(
   },
 );
 
-test.each(some([{ leader: "n1" }, { leader: "n2" }], 1))(
-  "an idle queue that $leader leads forgets a key once the rate limit no longer needs it",
-  async ({ leader }) => {
+test.each(
+  ["runs", "steps"].flatMap((of) =>
+    some(
+      [
+        { of, leader: "n1" },
+        { of, leader: "n2" },
+      ],
+      1,
+    ),
+  ),
+)(
+  "an idle queue of $of that $leader leads forgets a key once the rate limit no longer needs it",
+  async ({ of, leader }) => {
     const queue = defineQueue({ name: "mail", perKey: { rate: { limit: 100, per: "10s" } } });
-    const mail = defineWorkflow({ name: "mail", version: 1, queue }, async () => {});
+    const mail = defineWorkflow({ name: "mail", version: 1, queue }, async (ctx) => {
+      if (of === "steps") await ctx.step("send", () => {}, { queue, queueKey: "mira" });
+    });
     const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [mail] });
     await cluster.leadBy("n1");
     // More starts than one command removes.
     for (let count = 0; count < 70; count += 1) {
-      const options = { workflowId: `mail-${count}`, queueKey: "mira" };
+      const options = { workflowId: `mail-${count}`, queueKey: of === "runs" ? "mira" : undefined };
       await cluster.wait(cluster.node("n1").runWorkflow(mail, undefined, options));
       await cluster.wait(cluster.node("n1").getRun(options.workflowId).delete());
       await cluster.advance(2);

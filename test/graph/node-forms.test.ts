@@ -82,8 +82,9 @@ describe.each(["defineGraph", "registerNode"] as const)("with %s", (api) => {
     expect(() => APIS[api](runtime, { run: 1 })).toThrow(/\.run.*a function/);
   });
 
-  test("a class with execute keeps a method run of its own", async () => {
+  test("a class with execute keeps a method run and a field queueKey of its own", async () => {
     class Only {
+      readonly queueKey = "jobs";
       execute(_ctx: unknown, { input }: State): Result {
         return { update: { result: this.run(input) } };
       }

@@ -24,7 +24,11 @@ const queue = defineQueue({ name: "exports", concurrency: 42 });
 const hold = defineWorkflow({ name: "export", version: 1, queue }, async (ctx) =>
   ctx.waitForSignal("go"),
 );
-const shop = useShop([trip, quote, hold]);
+const sms = defineQueue({ name: "sms", perKey: { rate: { limit: 1, per: "1h" } } });
+const notify = defineWorkflow({ name: "notify", version: 1 }, async (ctx) =>
+  Promise.all([1, 2, 3].map(() => ctx.step("send", () => {}, { queue: sms, queueKey: HTML }))),
+);
+const shop = useShop([trip, quote, hold, notify]);
 
 async function failTrips(prefix: string, length: number): Promise<void> {
   isFixed = false;
@@ -105,4 +109,20 @@ task(shop, "see who holds a queue", { clicks: 1, prepare: fillQueue }, async ({ 
     .locator(".track i")
     .evaluateAll((bars) => bars.map((bar) => (bar as HTMLElement).style.width));
   expect(widths).toEqual(["100%", "50%"]);
+});
+
+async function sendMessages(): Promise<void> {
+  await shop.runtime.startWorkflow(notify, undefined, { workflowId: "notify" });
+}
+
+task(shop, "see whose steps wait", { clicks: 1, prepare: sendMessages }, async (user) => {
+  await user.click(user.page.getByRole("link", { name: "Queues" }));
+  const card = user.page.locator(".card", { hasText: "sms (steps)" });
+  await card
+    .getByRole("listitem")
+    .filter({ hasText: HTML })
+    .getByText("2 waiting, 0 running")
+    .waitFor();
+  expect(await card.getByRole("button").count()).toBe(0);
+  await user.checkAccess();
 });

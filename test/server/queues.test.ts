@@ -35,6 +35,7 @@ test("a queue is described, paused, limited and resumed; a run reports that it i
     limits: { perKey: { concurrency: 3, rate: { limit: 9, per: 1000 } } },
     areLimitsSet: true,
     keys: [{ key: "ada", waiting: 1, running: 1 }],
+    steps: { name: "a / mail", waiting: 0, running: 0, limits: null, keys: [], keyCount: 0 },
   });
   await served.post(`${path}/limits`, { limits: { concurrency: 7 }, merge: true });
   const merged = { concurrency: 7, perKey: { concurrency: 3 } };
@@ -113,4 +114,20 @@ test("the positions of queued runs are the order in which they start", async () 
     await runtime.getRun(workflowId).waitForCompletion();
   }
   expect([await positionOf("a1"), await positionOf("unknown")]).toEqual([null, null]);
+});
+
+test("the list has the queues of steps apart from those of runs", async () => {
+  const queue = defineQueue({ name: "sms", perKey: { rate: { limit: 1, per: "1h" } } });
+  const twice = defineWorkflow({ name: "twice", version: 1 }, async (ctx, queueKey: string) => {
+    for (const name of ["first", "second"]) await ctx.step(name, () => {}, { queue, queueKey });
+  });
+  await using node = await openServed([twice]);
+  for (const key of "abcdefghijkll") await node.runtime.startWorkflow(twice, key);
+  const list = async () => (await node.get<QueuesAnswer>("/queues")).body;
+  await expect.poll(list).toMatchObject({
+    queues: [],
+    stepQueues: [{ name: "sms", waiting: 13, running: 0, keyCount: 12 }],
+  });
+  const keys = (await list()).stepQueues?.[0]?.keys;
+  expect([keys?.length, keys?.[0]]).toEqual([10, { key: "l", waiting: 2, running: 0 }]);
 });

@@ -1,5 +1,5 @@
-/** The queues page: run counts, limits and longest keys of each queue. */
-import type { QueuesAnswer } from "../../src/http/answers.ts";
+/** The queues page: numbers of runs and steps, limits and longest keys of each queue. */
+import type { QueuesAnswer, StepQueueAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { limitsText } from "../../src/view/queue.ts";
 import { read, send } from "../app/api.ts";
@@ -15,6 +15,7 @@ const PAUSE_MS = 2000;
 export function QueuesPage() {
   const { data, problem, change } = usePolled(() => read<QueuesAnswer>("/queues"), PAUSE_MS);
   const queues = data.value?.queues;
+  const stepQueues = data.value?.stepQueues?.toSorted((a, b) => a.name.localeCompare(b.name));
   const toggle = ({ name, isPaused }: Queue): void =>
     void change(() => send(`/queues/${pathPart(name)}/${isPaused ? "resume" : "pause"}`));
   return (
@@ -26,15 +27,26 @@ export function QueuesPage() {
         </p>
       )}
       {queues === undefined && <Loading />}
-      {queues?.length === 0 && (
+      {data.value?.stepQueues === null && (
+        <p class="warning">The leader did not report the queues of steps</p>
+      )}
+      {queues?.length === 0 && !stepQueues?.length && (
         <p class="empty">
-          No workflow has a queue. Use <code>defineQueue</code> to limit how many runs execute at
-          once.
+          No workflow has a queue, and no step is in one. Use <code>defineQueue</code> to limit how
+          many runs or steps execute at once.
         </p>
       )}
       <ul class="cards">
         {queues?.map((queue) => (
           <Card key={queue.name} queue={queue} onToggle={() => toggle(queue)} />
+        ))}
+        {stepQueues?.map((queue) => (
+          <li class="card" key={`steps\n${queue.name}`}>
+            <h2>{queue.name} (steps)</h2>
+            <Counts {...queue} />
+            <p class="hint">Limit: {limitsText(queue.limits ?? {})}</p>
+            <Keys {...queue} />
+          </li>
         ))}
       </ul>
     </main>
@@ -42,19 +54,12 @@ export function QueuesPage() {
 }
 
 function Card({ queue, onToggle }: { readonly queue: Queue; readonly onToggle: () => void }) {
-  const { name, isPaused, isDefined, waiting, running, limits, areLimitsSet } = queue;
+  const { name, isPaused, isDefined, limits, areLimitsSet } = queue;
   const verb = isPaused ? "Resume" : "Pause";
   return (
     <li class="card">
       <h2>{name}</h2>
-      <p class="queue-counts">
-        <span>
-          <b>{waiting.toLocaleString("en")}</b> waiting
-        </span>{" "}
-        <span>
-          <b>{running.toLocaleString("en")}</b> running
-        </span>
-      </p>
+      <Counts {...queue} />
       <div>
         <p class="hint">
           Limit: {limitsText(limits ?? {}) || "none"}
@@ -70,12 +75,25 @@ function Card({ queue, onToggle }: { readonly queue: Queue; readonly onToggle: (
           </button>
         </div>
       )}
-      <Keys queue={queue} />
+      <Keys keys={queue.longestKeys} keyCount={queue.keyCount} />
     </li>
   );
 }
 
-function Keys({ queue: { longestKeys, keyCount } }: { readonly queue: Queue }) {
+function Counts({ waiting, running }: Pick<Queue, "waiting" | "running">) {
+  return (
+    <p class="queue-counts">
+      <span>
+        <b>{waiting.toLocaleString("en")}</b> waiting
+      </span>{" "}
+      <span>
+        <b>{running.toLocaleString("en")}</b> running
+      </span>
+    </p>
+  );
+}
+
+function Keys({ keys: longestKeys, keyCount }: Pick<StepQueueAnswer, "keys" | "keyCount">) {
   if (longestKeys.every(({ key }) => key === null)) return null;
   const most = Math.max(1, ...longestKeys.map(({ waiting, running }) => waiting + running));
   return (

@@ -74,6 +74,8 @@ export const LEVELS = {
   parkedSteps: 6,
   /** `Checkpoint.isAppend`. Older members would take the items for the whole list. */
   appends: 6,
+  /** `Admit.stepKeys`, with which the rate of a step's key holds under the next leader. */
+  stepStarts: 6,
   /** `RunUnhandled.unknown`, for which a run needs attention. */
   unknownMessages: 6,
   /** `RunContinueAsNew.owed`, `StepAttemptStarted.sagaKey` and `Checkpoint.isOutcomeUnknown`, for which a run needs attention. */

@@ -144,8 +144,14 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
   // RunClosing: only_clean_up.
   [31, new Map([[3, LEVELS.endingRuns]])],
-  // Admit: next_in_cycle.
-  [32, new Map([[4, 3]])],
+  // Admit: next_in_cycle, step_keys.
+  [
+    32,
+    new Map([
+      [4, 3],
+      [5, LEVELS.stepStarts],
+    ]),
+  ],
   // RunFork: place, open_children, inherits, relatives.
   [
     34,

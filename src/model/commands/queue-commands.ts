@@ -60,6 +60,20 @@ export interface Admit {
   readonly windowMs: number;
   /** Position of the queue's next start in its cycle, from 1, stored for the next leader. Undefined leaves it unchanged. */
   readonly nextInCycle?: number | undefined;
+  /** Starts of steps, one key for each. They are stored like those of runs, in a queue that `stepStartsQueue` names. */
+  readonly stepKeys?: readonly string[] | undefined;
+}
+
+const STEP_STARTS = "raftwork:stepStarts:";
+
+/** Returns the name of the queue that stores the starts of all steps whose `perKey.rate` has this window. */
+export function stepStartsQueue(windowMs: number): string {
+  return `${STEP_STARTS}${windowMs}`;
+}
+
+/** Returns the window of a queue that `stepStartsQueue` has named, in ms; undefined for a queue of runs. */
+export function stepStartsWindow(queue: string): number | undefined {
+  return queue.startsWith(STEP_STARTS) ? Number(queue.slice(STEP_STARTS.length)) : undefined;
 }
 
 /** A caller changes the settings of a queue. */
@@ -90,6 +104,7 @@ export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
     queue: name,
     windowMs: uint64,
     nextInCycle: optional(uint32),
+    stepKeys: optional(list(text, ADMIT_RUNS_MAX)),
   }),
   QueueSet: commandForm(35, "queueSet", {
     message: raftwork.QueueSet,

@@ -465,11 +465,17 @@ const queueEntries = {
 const queueKeys = v.array(
   v.object({ key: nullableText, waiting: v.number(), running: v.number() }),
 );
+const stepQueue = v.object({
+  ...v.pick(v.object(queueEntries), ["name", "waiting", "running", "limits"]).entries,
+  keys: queueKeys,
+  keyCount: v.number(),
+});
 
 /** `GET /queues/{name}`. */
 export const queueAnswer: v.GenericSchema<QueueAnswer> = v.object({
   ...queueEntries,
   keys: v.nullable(queueKeys),
+  steps: v.nullish(stepQueue),
   position: v.optional(nullableNumber),
 });
 
@@ -477,6 +483,7 @@ export const queueAnswer: v.GenericSchema<QueueAnswer> = v.object({
 export const queuesAnswer: v.GenericSchema<QueuesAnswer> = v.object({
   asOf,
   queues: v.array(v.object({ ...queueEntries, longestKeys: queueKeys, keyCount: v.number() })),
+  stepQueues: v.nullish(v.array(stepQueue)),
 });
 
 /** `POST /runs`. */

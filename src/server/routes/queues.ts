@@ -5,6 +5,7 @@ import type { WorkflowQueue } from "../../api/queue-handle.ts";
 import type { QueueLimitsAnswer, QueuesAnswer } from "../../http/answers.ts";
 import type { Machine } from "../../machine/machine.ts";
 import { mayStart, NOTHING_SET, type QueueView, waitingQueueEntry } from "../../machine/queues.ts";
+import { stepStartsWindow } from "../../model/commands/queue-commands.ts";
 import type { Registry } from "../../workflow/execution/registry.ts";
 import { queueAnswer, queuesAnswer } from "../base/answer-schemas.ts";
 import { consistency, text } from "../base/query-schemas.ts";
@@ -38,23 +39,25 @@ export const queueCalls: readonly Route[] = [
     method: "GET",
     path: "/queues",
     role: "read",
-    summary: "Lists the queues with their limits, run counts and longest keys",
+    summary: "Lists the queues with their limits, numbers of runs and steps, and longest keys",
     query: { consistency },
     answers: { 200: queuesAnswer },
     handle: async ({ node }) => {
       const { group, registry } = node.core;
       const queues = await group.calls.readMachine(node.bounds(), ({ queues: known }) => {
-        const names = new Set([...registry.queueNames(), ...known.names()]);
+        const ofRuns = [...known.names()].filter((name) => stepStartsWindow(name) === undefined);
+        const names = new Set([...registry.queueNames(), ...ofRuns]);
         return [...names].sort().map((name) => listedQueue(name, known.get(name), registry));
       });
-      return { status: 200, body: { asOf: node.asOf(), queues } };
+      const stepQueues = await group.calls.queries.stepQueues(null, node.bounds());
+      return { status: 200, body: { asOf: node.asOf(), queues, stepQueues } };
     },
   }),
   route({
     method: "GET",
     path: "/queues/{name}",
     role: "read",
-    summary: "Describes a queue: its limits and its numbers of waiting and running runs",
+    summary: "Describes a queue: its limits and its numbers of waiting and running runs and steps",
     query: {
       workflowId: v.pipe(text, v.description("Adds the position of this run")),
       consistency,

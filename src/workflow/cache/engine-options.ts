@@ -97,7 +97,7 @@ export interface EngineSettings extends ExecutorSettings {
 
 export interface EngineOptions
   extends StepCalls,
-    Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit" | "storedTrace"> {
+    Pick<DispatcherOptions, "childFork" | "checkSettlement" | "admit" | "storedTrace" | "queues"> {
   /** Id of this node. */
   readonly nodeId: string;
   /** For running steps on other nodes. @defaultValue there are no other nodes */

@@ -365,8 +365,9 @@ export class GroupCalls implements WorkflowService {
     await this.#propose(bounds, { encode: () => command, request: null, name, answer: () => null });
   }
 
-  describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue> {
-    return this.#read(bounds, () => describedQueue(name, this.#options));
+  async describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue> {
+    const runs = await this.#read(bounds, () => describedQueue(name, this.#options));
+    return { ...runs, steps: (await this.queries.stepQueues(name, bounds))?.[0] ?? null };
   }
 
   /** Reads what the state machine has in memory. */
@@ -746,7 +747,7 @@ async function setQueue(
 function describedQueue(
   name: string,
   { applyLoop, registry }: { readonly applyLoop: ApplyLoop; readonly registry: Registry },
-): DescribedQueue {
+): Omit<DescribedQueue, "steps"> {
   const view = applyLoop.machine.queues.get(name);
   const { isPaused, limits } = view?.record ?? NOTHING_SET;
   const keys = view?.keys;

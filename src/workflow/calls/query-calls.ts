@@ -7,6 +7,7 @@
 import type { Stall } from "../../api/cluster.ts";
 import type { PendingOperation } from "../../api/description.ts";
 import { messageSchema } from "../../api/messages.ts";
+import type { StepQueueDescription } from "../../api/queue-handle.ts";
 import type { DescribedRun, QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
 import { type StandardSchemaV1, withValidated } from "../../api/standard-schema.ts";
 import {
@@ -67,6 +68,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
     query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
     afterTurn(): Promise<void>;
     stepsOf(run: RunName): StepsOnNode;
+    stepQueues(name: string | null): StepQueueDescription[] | null;
     readonly progress: { readonly stall: Stall | null };
     readonly awaitedRuns: AwaitedRuns;
   };
@@ -243,6 +245,11 @@ export class QueryCalls {
       });
       return encodeQueryResponse({ type: "answered", answer });
     }
+    if (request.name === STEP_QUEUES) {
+      const queues = engine.stepQueues(decodePayload(request.input, "queue") as string | null);
+      const answer = encodePayload(queues, { field: STEP_QUEUES, limitBytes: Infinity });
+      return encodeQueryResponse({ type: "answered", answer });
+    }
     try {
       await applyLoop.caughtUp();
       const run = foundRun(applyLoop.machine, request);
@@ -299,6 +306,27 @@ export class QueryCalls {
       (decodePayload(answer, AWAITED) as Awaited).filter(Array.isArray),
     );
     return awaited ?? [];
+  }
+
+  /** Returns one step queue, or all for null, from the leader; null if it does not report them. A local read asks no other node. */
+  async stepQueues(
+    queue: string | null,
+    bounds: ReadBounds,
+  ): Promise<StepQueueDescription[] | null> {
+    const { engine, applyLoop, nodeId } = this.#options;
+    const { members } = applyLoop.machine.members();
+    const leader = members.find(({ replicaId }) => replicaId === applyLoop.leaderReplicaId)?.nodeId;
+    if (leader === undefined || leader === nodeId || bounds.isLocal === true)
+      return engine.stepQueues(queue);
+    const input = encodePayload(queue, { field: "queue", limitBytes: Infinity });
+    const about = { workflowId: STEP_QUEUES, runNumber: 0, input };
+    const question = encodeQuery({ type: "query", name: STEP_QUEUES, ...about });
+    const timeoutMs = Math.min(bounds.timeoutMs, WAITS_MS);
+    return this.#request(
+      leader,
+      { question, timeoutMs },
+      (answer) => decodePayload(answer, STEP_QUEUES) as StepQueueDescription[] | null,
+    );
   }
 
   /** Returns the pending operations of a run with the leader's reasons why its steps wait. A local read asks no other node. */
@@ -531,6 +559,8 @@ export class QueryCalls {
 const PROBE = "raftwork:probe";
 /** Asks a node, and no run, which runs its steps wait for. An older node finds no run with this id. */
 const AWAITED = "raftwork:awaited";
+/** Asks the leader for its step queues, in the same way. */
+const STEP_QUEUES = "raftwork:stepQueues";
 /** Name of the query for the messages that an ended run has not handled. */
 const UNHANDLED = "raftwork:unhandled";
 /** Name of the query that applies a promise's schema. Its input is the key and the encoded value. */

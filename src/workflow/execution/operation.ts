@@ -83,6 +83,8 @@ export interface StepSettings {
   readonly runOn: RunOn;
   /** The step needs capacity in each of them. */
   readonly queues: readonly StepQueue[];
+  /** "" for a step without a key. */
+  readonly queueKey: string;
   /** Higher goes first. */
   readonly priority: number;
 }

@@ -19,6 +19,7 @@ const KEYS = {
     "cancellation",
     "runOn",
     "queue",
+    "queueKey",
     "priority",
     "afterFailure",
   ],
@@ -157,12 +158,20 @@ function parseSettings(options: StepOptions, field: string, own?: StepOptions): 
         : oneOf<"try" | "wait">(`${field}.cancellation`, cancellation, ["try", "wait"]),
     runOn: checkRunOn(options.runOn, `${field}.runOn`),
     queues: checkStepQueues(options.queue, `${field}.queue`),
+    queueKey: options.queueKey === undefined ? "" : checkQueueKey(options, `${field}.queueKey`),
     priority: checkPriority(options.priority, `${field}.priority`),
   };
 }
 
 function policyOf(retry: StepOptions["retry"], field: string): ResolvedRetryPolicy {
   return retry === undefined ? DEFAULT_POLICY : resolveRetryPolicy(retry, `${field}.retry`);
+}
+
+function checkQueueKey({ queue = [], queueKey = "" }: StepOptions, field: string): string {
+  assertWellFormed(queueKey, field);
+  if ([queue].flat().length > 0) return queueKey;
+  const expected = "omitted for a step without a queue";
+  throw new InvalidArgumentError({ field, expected, found: describeValue(queueKey) });
 }
 
 function checkPriority(value: number | undefined, field: string): number {

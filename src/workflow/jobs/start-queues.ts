@@ -21,6 +21,7 @@ import {
   type QueueLimits,
   type QueueRate,
   queueCycleKey,
+  stepStartsWindow,
 } from "../../model/commands/queue-commands.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { StateReader } from "../../model/state/state-reader.ts";
@@ -324,8 +325,8 @@ export class StartQueues {
     const term = this.#term;
     if (view === undefined || view.keyedStartAt === null || term === null) return;
     const limits = view.record.limits ?? registry.limitsOf(name);
-    if (limits === undefined) return;
-    const windowMs = windowOf(limits);
+    const windowMs = stepStartsWindow(name) ?? (limits && windowOf(limits));
+    if (windowMs === undefined) return;
     const dueAt = view.keyedStartAt + windowMs;
     if (!mayPropose || dueAt > machineTimeNow()) {
       this.#expiries.set(name, dueAt);

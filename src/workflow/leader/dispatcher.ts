@@ -12,7 +12,7 @@
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun, PendingOperation, RunEndedEffect } from "../../machine/effects.ts";
 import { isSettledPromise } from "../../machine/operations.ts";
-import { heldAt } from "../../machine/queues.ts";
+import { heldAt, type Queues } from "../../machine/queues.ts";
 import { LEVELS } from "../../model/base/levels.ts";
 import { type HistoryLimits } from "../../model/base/limits.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
@@ -587,6 +587,7 @@ export interface DispatcherOptions extends StepCalls {
   readonly admit: SendOwner["admit"];
   readonly storedTrace: FailureLogOptions["storedTrace"];
   readonly runs: ActiveRunSource;
+  readonly queues: () => Pick<Queues, "get" | "names">;
   /** Builds the fork that resumes the newest run of a child; null if there is nothing to resume. */
   readonly childFork: (workflowId: string, afterFailure?: AfterFailure) => Promise<RunFork | null>;
   /** Returns the slot of the active run whose timer is due. */

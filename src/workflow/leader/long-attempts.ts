@@ -54,8 +54,12 @@ export function remoteAttempt(
 }
 
 /** Returns the command that records the worker of a task's latest attempt, so that the next leader waits for it there. 0 withdraws the record. */
-export function workerRecord({ slot, operation, attempts }: Task, replicaId: number): Command {
-  return { type: "StepPlaced", key: operation.key, attempt: attempts, replicaId, ...refOf(slot) };
+export function workerRecord(
+  { slot, operation, attempts }: Task,
+  replicaId: number,
+  attempt: number = attempts,
+): Command {
+  return { type: "StepPlaced", key: operation.key, attempt, replicaId, ...refOf(slot) };
 }
 
 /**

@@ -1,8 +1,8 @@
 /**
  * Counts the in-flight steps of each step queue across all workers, and records their start times.
  *
- * The counts are in the leader's memory only; the next leader starts again. A program may have one queue per customer, so idle queues are
- * removed.
+ * The counts are in the leader's memory. Each key of a queue is counted as a queue of its own (step-keys.ts), and there may be one for each
+ * customer, so idle queues are removed.
  */
 import type { StepQueue } from "../../api/queue.ts";
 import { StartTimes } from "../../machine/queues.ts";
@@ -29,11 +29,11 @@ export class StepQueues {
 
   /** Whether a step that names these queues may start. */
   hasCapacity(queues: readonly StepQueue[], now: number): boolean {
-    return queues.every(({ name, concurrency, rate }) => {
+    return queues.every(({ name, concurrency = Infinity, rate }) => {
       const queue = this.#byName.get(name);
       if (queue === undefined) return true;
       if (queue.underWay >= concurrency) return false;
-      return rate === null || queue.starts.capacityAt(now, rate) > 0;
+      return rate === undefined || queue.starts.capacityAt(now, rate) > 0;
     });
   }
 
@@ -48,18 +48,23 @@ export class StepQueues {
   /** Counts a step that starts. */
   enter(queues: readonly StepQueue[], now: number): void {
     for (const { name, rate } of queues) {
-      this.#forgetOne(now);
-      const queue = this.#byName.get(name) ?? {
-        underWay: 0,
-        starts: new StartTimes(),
-        windowMs: 0,
-      };
-      this.#byName.set(name, queue);
-      queue.underWay += 1;
-      queue.windowMs = rate?.perMs ?? 0;
-      queue.starts.forget(now - queue.windowMs);
-      if (rate !== null) queue.starts.add(now, 1);
+      const start = { at: now, count: 1, windowMs: rate?.perMs ?? 0 };
+      this.addStarts(name, start).underWay += 1;
     }
+  }
+
+  /** Counts starts towards the rate of a queue, and returns the queue. */
+  addStarts(
+    name: string,
+    { at, count, windowMs }: { at: number; count: number; windowMs: number },
+  ): CountedQueue {
+    this.#forgetOne(at);
+    const queue = this.#byName.get(name) ?? { underWay: 0, starts: new StartTimes(), windowMs };
+    this.#byName.set(name, queue);
+    queue.windowMs = windowMs;
+    queue.starts.forget(at - windowMs);
+    if (windowMs > 0) queue.starts.add(at, count);
+    return queue;
   }
 
   /** Counts a step that is no longer in flight. */

@@ -6,7 +6,8 @@
  * Invariants: at most one attempt runs at a time, and an aborted attempt has no effect. An attempt's start is recorded
  * before its function is called, except for the first attempt of a step that is not in the state yet. So the next leader knows whether
  * each later attempt has started, and counts none that never ran. Every attempt runs on a worker: this node or another. The worker of a
- * long-running attempt is recorded in the log, and the next leader waits for it there.
+ * long-running attempt is recorded in the log, and the next leader waits for it there. For a step with a `queueKey` that record
+ * comes before the function is called, so the next leader knows every attempt that counts towards the key's limit.
  */
 
 import type { PendingOperation } from "../../machine/effects.ts";
@@ -252,13 +253,8 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     const attempt = this.#attempt;
     if (attempt === null || !owner.hasMoreToReport) return;
     if (attempt instanceof StepAttempt) {
-      if (attempt.tookMs < afterMs) return;
-      const elapsedMs = this.#elapsedMs.bind(this);
-      const known = { owner, work: this.#work, placement: this.placement, elapsedMs };
-      this.#attempt = outliveTerm(this, attempt, known) ?? attempt;
-      if (this.#attempt instanceof StepAttempt) return;
-      this.#beats?.stop();
-      this.#recordWorker(this.#attempt);
+      const detached = attempt.tookMs < afterMs ? null : this.#outliveTerm();
+      if (detached !== null) this.#recordWorker(detached);
     }
     // The worker need not have answered: the step may be blocking its main thread.
     else if (attempt.isMaybeThere && !attempt.isWorkerRecorded) {
@@ -395,9 +391,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
   }
 
   #startAttempt(known: PendingOperation | undefined): void {
-    const { operation } = this;
+    const { operation, placement } = this;
     const start = this.#start;
-    if (start === "recorded") return this.#becomeRunning(this.attempts);
+    const keyed = placement?.queueKey === "" ? null : placement;
+    if (start === "recorded")
+      return keyed === null
+        ? this.#becomeRunning(this.attempts)
+        : this.#startKeyed(keyed, this.attempts, known);
     const next = nextAttempt(start, this.attempts, known, this.#work.settings.isAtMostOnce);
     // A marker in newer code must find that the saga is being undone. And a note must be gone before the step starts, or a cancellation
     // after a crash would find nothing to wait for.
@@ -408,11 +408,37 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
       this.#becomeRecordingStart(next.attempt, next.interrupted);
     else if (needsRecord === true || (this.#work.inSaga && isWatched(this.#work, this.#owner)))
       this.#becomeRecordingStart(1, false);
+    else if (keyed !== null) this.#startKeyed(keyed, 1, undefined);
     else {
       // It does not wait for the commit, so that a held step starts before later ones.
       if (start === "markedNotStarted") this.#owner.propose(startWithdrawal(this), this, NO_OWNER);
       this.#becomeRunning(1);
     }
+  }
+
+  /** Starts an attempt of a step with a key if the log has its worker. Otherwise records the worker, which records the start too. */
+  #startKeyed(
+    placement: StepPlacement,
+    attempt: number,
+    known: PendingOperation | undefined,
+  ): void {
+    const replicaId = this.#owner.workers.replicaIdOf(placement);
+    if (known?.progress?.replicaId !== replicaId)
+      return this.#becomeRecordingStart(attempt, false, workerRecord(this, replicaId, attempt));
+    this.#becomeRunning(attempt);
+    if (this.#attempt instanceof RemoteAttempt) this.#attempt.isWorkerRecorded = true;
+    else this.#outliveTerm();
+  }
+
+  /** Hands an attempt that the leader runs itself to its worker side. Returns null if it has none, or no other node can lead. */
+  #outliveTerm(): RemoteAttempt | null {
+    if (!(this.#attempt instanceof StepAttempt)) return null;
+    const elapsedMs = this.#elapsedMs.bind(this);
+    const known = { owner: this.#owner, work: this.#work, placement: this.placement, elapsedMs };
+    const detached = outliveTerm(this, this.#attempt, known);
+    if (detached === null) return null;
+    this.#beats?.stop();
+    return (this.#attempt = detached);
   }
 
   /** Proposes a command that a drain waits for. */
@@ -601,11 +627,11 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.markNotStarted();
   }
 
-  #becomeRecordingStart(attempt: number, interrupted: boolean): void {
+  #becomeRecordingStart(attempt: number, interrupted: boolean, record?: Command): void {
     this.#become("recordingStart");
     this.#owner.attemptStartRecorded(this);
     const sagaKey = missingSagaKey(this, this.#work, this.#owner);
-    this.#store(startRecord(this, { attempt, interrupted, sagaKey }), (outcome) => {
+    this.#store(record ?? startRecord(this, { attempt, interrupted, sagaKey }), (outcome) => {
       const result = startResultOf(outcome);
       if (result === "termEnded") this.#becomeAbandoned();
       if (this.#state === "abandoned" || result === "paused") this.#owner.attemptSettled(this);

@@ -2,6 +2,9 @@
  * The steps that wait for a worker or for capacity in a step queue, and their order: the highest priority goes first. Within a priority,
  * runs are served round-robin, so that a run with thousands of steps does not delay the others. Within a run, steps go in call order. Every
  * tenth start goes to the longest-waiting step regardless of priority, so none starves.
+ *
+ * Steps with a `queueKey` are in that order within their key, and the keys take turns. A key that is at its limit is skipped until it is
+ * released, so that finding the next step takes the same time however many keys wait.
  */
 import type { StepQueue } from "../../api/queue.ts";
 import type { NotStartedReason } from "../../model/commands/step-messages.ts";
@@ -26,6 +29,8 @@ export class StepPlacement {
   task: WaitingTask;
   readonly runOn: RunOn;
   readonly queues: readonly StepQueue[];
+  /** "" for a step without a key. */
+  readonly queueKey: string;
   readonly priority: number;
   /** Sequence number in call order. */
   readonly number: number;
@@ -42,14 +47,19 @@ export class StepPlacement {
 
   constructor(
     task: WaitingTask,
-    { runOn, queues, priority }: Pick<StepSettings, "runOn" | "queues" | "priority">,
+    settings: Pick<StepSettings, "runOn" | "queues" | "queueKey" | "priority">,
     number: number,
   ) {
     this.task = task;
-    this.runOn = runOn;
-    this.queues = queues;
-    this.priority = priority;
+    this.runOn = settings.runOn;
+    this.queues = settings.queues;
+    this.queueKey = settings.queueKey;
+    this.priority = settings.priority;
     this.number = number;
+  }
+
+  get turnOwner(): RunSlot {
+    return this.task.slot;
   }
 
   /** The assigned remote worker; null if the step is local or unassigned. */
@@ -73,68 +83,112 @@ export class StepPlacement {
     const worker = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
     return queues.length === 0
       ? worker
-      : JSON.stringify([worker, ...queues.map(({ name }) => name)]);
+      : JSON.stringify([worker, this.queueKey === "", ...queues.map(({ name }) => name)]);
   }
 }
 
 const OLDEST_EVERY = 10;
 
-/** Steps of one priority, by run. Most runs have one, which needs no array. */
-type Level = QueueMap<RunSlot, StepPlacement | StepPlacement[]>;
-
-/** Waiting steps with the same requirements. */
-export class WaitingStepQueue {
-  /** By priority. */
-  readonly #levels = new Map<number, Level>();
+/** Orders items by priority. Within a priority their owners take turns. */
+class Turns<T extends { readonly priority: number; readonly turnOwner: object }> {
+  /** By priority and owner. Most owners have one item, which needs no array. */
+  readonly #levels = new Map<number, QueueMap<object, T | T[]>>();
   /** In arrival order. */
-  readonly #all = new QueueMap<StepPlacement, StepPlacement>();
-  /** Monotonic time since which no node has had the required label; null if one has it. */
-  hopelessSince: number | null = null;
-  isWarned = false;
+  readonly #all = new QueueMap<T, T>();
+  #highest = -Infinity;
 
   get size(): number {
     return this.#all.size;
   }
 
-  /** The step that has waited longest. */
-  get oldest(): StepPlacement | undefined {
-    return this.#all.first;
+  has(item: T): boolean {
+    return this.#all.has(item);
   }
 
-  /** The next step by priority and round-robin order. */
-  get next(): StepPlacement | undefined {
-    let highest = -Infinity;
-    for (const priority of this.#levels.keys()) if (priority > highest) highest = priority;
-    const steps = this.#levels.get(highest)?.first;
-    return Array.isArray(steps) ? steps[0] : steps;
+  /** Returns the item that has waited longest, or the one whose turn it is. */
+  next(isOldest: boolean): T | undefined {
+    if (isOldest) return this.#all.first;
+    const items = this.#levels.get(this.#highest)?.first;
+    return Array.isArray(items) ? items[0] : items;
   }
 
-  [Symbol.iterator](): Iterator<StepPlacement> {
-    return this.#all.values();
+  add(item: T): void {
+    const level = this.#levels.get(item.priority) ?? new QueueMap();
+    if (level.size === 0) this.#levels.set(item.priority, level);
+    const items = level.get(item.turnOwner);
+    if (Array.isArray(items)) items.push(item);
+    else level.set(item.turnOwner, items === undefined ? item : [items, item]);
+    this.#all.set(item, item);
+    this.#highest = Math.max(this.#highest, item.priority);
   }
 
-  add(placement: StepPlacement): void {
-    const level: Level = this.#levels.get(placement.priority) ?? new QueueMap();
-    if (level.size === 0) this.#levels.set(placement.priority, level);
-    const steps = level.get(placement.task.slot);
-    if (Array.isArray(steps)) steps.push(placement);
-    else level.set(placement.task.slot, steps === undefined ? placement : [steps, placement]);
-    this.#all.set(placement, placement);
-  }
-
-  /** Removes a step and moves its run to the back. */
-  remove(placement: StepPlacement): void {
-    const level = this.#levels.get(placement.priority);
-    const { slot } = placement.task;
-    const steps = level?.get(slot);
-    if (!this.#all.delete(placement) || level === undefined || steps === undefined) return;
-    level.delete(slot);
-    if (Array.isArray(steps) && steps.length > 1) {
-      steps.splice(steps.indexOf(placement), 1);
-      level.set(slot, steps);
+  /** Removes an item and moves its owner to the back. */
+  remove(item: T): void {
+    const level = this.#levels.get(item.priority);
+    const items = level?.get(item.turnOwner);
+    if (!this.#all.delete(item) || level === undefined || items === undefined) return;
+    level.delete(item.turnOwner);
+    if (Array.isArray(items) && items.length > 1) {
+      items.splice(items.indexOf(item), 1);
+      level.set(item.turnOwner, items);
     }
-    if (level.size === 0) this.#levels.delete(placement.priority);
+    if (level.size > 0) return;
+    this.#levels.delete(item.priority);
+    if (item.priority < this.#highest) return;
+    this.#highest = -Infinity;
+    for (const priority of this.#levels.keys()) this.#highest = Math.max(this.#highest, priority);
   }
+}
+
+/** The waiting steps of one key, or those without a key. */
+class KeySteps extends Turns<StepPlacement> {
+  readonly turnOwner: object = this;
+  /** The highest priority of its steps. */
+  priority = 0;
+  starts = 0;
+}
+
+/** Waiting steps with the same requirements. Either all have a key, or none has. */
+export class WaitingStepQueue {
+  readonly byKey: Map<string, KeySteps> = new Map();
+  /** The keys that are not skipped. */
+  readonly keys: Turns<KeySteps> = new Turns();
+  /** Number of all starts when it last had one, or was created. */
+  servedAt: number;
+  /** Monotonic time since which no node has had the required label; null if one has it. */
+  hopelessSince: number | null = null;
+  isWarned = false;
+
+  constructor(servedAt: number) {
+    this.servedAt = servedAt;
+  }
+
+  get size(): number {
+    return [...this.byKey.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** Gives a key turns again, with the priority of its steps. A key that has turns keeps its position. */
+  release(key: string): void {
+    const steps = this.byKey.get(key);
+    const priority = steps?.next(false)?.priority;
+    if (steps === undefined || (priority === steps.priority && this.keys.has(steps))) return;
+    this.keys.remove(steps);
+    if (priority === undefined) this.byKey.delete(key);
+    else {
+      steps.priority = priority;
+      this.keys.add(steps);
+    }
+  }
+}
+
+/** The result of offering a step for assignment. `keyFull`: the steps of other keys may still start. */
+export type Offer = "assigned" | "keyFull" | "full";
+
+/** The next key of a wait queue, and its next step. */
+interface Candidate {
+  readonly waiting: WaitingStepQueue;
+  readonly steps: KeySteps;
+  readonly placement: StepPlacement;
 }
 
 /** All waiting steps of one group. */
@@ -156,50 +210,76 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
   }
 
   add(placement: StepPlacement): void {
-    const waiting = this.#queued.get(placement.waitKey) ?? new WaitingStepQueue();
-    this.#queued.set(placement.waitKey, waiting);
-    waiting.add(placement);
+    const { waitKey, queueKey } = placement;
+    const waiting = this.#queued.get(waitKey) ?? new WaitingStepQueue(this.#starts);
+    const steps = waiting.byKey.get(queueKey) ?? new KeySteps();
+    this.#queued.set(waitKey, waiting);
+    waiting.byKey.set(queueKey, steps);
+    steps.add(placement);
+    waiting.release(queueKey);
   }
 
   remove(placement: StepPlacement): void {
-    const waiting = this.#queued.get(placement.waitKey);
-    waiting?.remove(placement);
-    if (waiting?.size === 0) this.#queued.delete(placement.waitKey);
+    const { waitKey, queueKey } = placement;
+    const waiting = this.#queued.get(waitKey);
+    waiting?.byKey.get(queueKey)?.remove(placement);
+    waiting?.release(queueKey);
+    if (waiting?.byKey.size === 0) this.#queued.delete(waitKey);
+  }
+
+  /** Called when a key may have capacity again. */
+  release(key: string): void {
+    for (const waiting of this.#queued.values()) waiting.release(key);
   }
 
   clear(): void {
     this.#queued.clear();
   }
 
-  /** Removes and yields steps in order while they can be assigned. `assigned` tries to assign one and returns whether it did. */
-  *dequeue(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
-    const blocked = new Set<string>();
-    for (;;) {
-      const isOldest = this.#starts % OLDEST_EVERY === OLDEST_EVERY - 1;
-      const placement = this.#first(blocked, isOldest);
-      if (placement === null) return;
+  /** Removes and yields steps in order while they can be assigned. `offer` tries to assign one. */
+  *dequeue(offer: (placement: StepPlacement) => Offer): Iterable<StepPlacement> {
+    const blocked = new Set<WaitingStepQueue>();
+    for (let next = this.#first(blocked); next !== null; next = this.#first(blocked)) {
+      const { waiting, steps, placement } = next;
+      const result = offer(placement);
       // The steps after it in its queue have the same requirements.
-      if (!assigned(placement)) blocked.add(placement.waitKey);
-      else {
-        this.#starts += 1;
-        this.remove(placement);
-        yield placement;
-      }
+      if (result === "full") blocked.add(waiting);
+      else if (placement.queueKey !== "") waiting.keys.remove(steps);
+      if (result !== "assigned") continue;
+      this.#starts += 1;
+      steps.starts += 1;
+      waiting.servedAt = this.#starts;
+      this.remove(placement);
+      yield placement;
     }
   }
 
-  #first(blocked: ReadonlySet<string>, isOldest: boolean): StepPlacement | null {
-    let first: StepPlacement | null = null;
-    for (const [name, waiting] of this.#queued) {
-      const placement = blocked.has(name) ? undefined : isOldest ? waiting.oldest : waiting.next;
-      if (placement === undefined) continue;
-      const isBefore =
-        first === null ||
-        (isOldest || placement.priority === first.priority
-          ? placement.number < first.number
-          : placement.priority > first.priority);
-      if (isBefore) first = placement;
+  #first(blocked: ReadonlySet<WaitingStepQueue>): Candidate | null {
+    const isOldest = isTurnOfOldest(this.#starts);
+    let first: Candidate | null = null;
+    for (const waiting of this.#queued.values()) {
+      const steps = blocked.has(waiting) ? undefined : waiting.keys.next(isOldest);
+      // A key counts its own starts: of two keys that alternate, one would never have a tenth start.
+      const placement = steps?.next(
+        waiting.byKey.has("") ? isOldest : isTurnOfOldest(steps.starts),
+      );
+      if (steps === undefined || placement === undefined) continue;
+      const candidate = { waiting, steps, placement };
+      if (first === null || isBefore(candidate, first, isOldest)) first = candidate;
     }
     return first;
   }
+}
+
+function isTurnOfOldest(starts: number): boolean {
+  return starts % OLDEST_EVERY === OLDEST_EVERY - 1;
+}
+
+/** Compares the candidates of two wait queues. In call order, a step with a key would wait for the whole backlog of the other queue. */
+function isBefore(one: Candidate, other: Candidate, isOldest: boolean): boolean {
+  if (!isOldest && one.steps.priority !== other.steps.priority)
+    return one.steps.priority > other.steps.priority;
+  return one.placement.queueKey === "" && other.placement.queueKey === ""
+    ? one.placement.number < other.placement.number
+    : one.waiting.servedAt < other.waiting.servedAt;
 }

@@ -2,14 +2,15 @@
  * Chooses a worker for each attempt of a step: the leader itself while its load is low, otherwise the least loaded node. Also enforces the
  * limits of step queues across all workers, and orders the steps that wait.
  *
- * Invariants: everything here is derived from the attempts that the leader started in its term and from what the workers report; none of
- * it is replicated state. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
+ * Invariants: everything here is derived from the attempts that the leader started in its term and from what the workers report, apart
+ * from the rates of keys. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
  */
 
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/base/names.ts";
 import type { NotStartedReason, StepReports } from "../../model/commands/step-messages.ts";
 import { invariant } from "../../util/assert.ts";
+import { ChurnSet } from "../../util/churn-map.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import type { StepSettings, StepWork } from "../execution/operation.ts";
 import { BusyTimes } from "./busy-times.ts";
@@ -17,10 +18,11 @@ import type { DispatcherOptions } from "./dispatcher.ts";
 import { InheritedSteps } from "./inherited-steps.ts";
 import type { OwnAttempt } from "./long-attempts.ts";
 import { attemptId, RemoteWorker, type RemoteWorkerOptions } from "./remote-worker.ts";
+import { StepKeys } from "./step-keys.ts";
 import type { StepDependencies } from "./step-link.ts";
 import { StepQueues } from "./step-queues.ts";
 import type { Task } from "./task.ts";
-import { StepPlacement, type WaitingStepQueue, WaitingSteps } from "./waiting-steps.ts";
+import { type Offer, StepPlacement, type WaitingStepQueue, WaitingSteps } from "./waiting-steps.ts";
 
 /** A node's settings as a worker. */
 export interface WorkerSettings {
@@ -37,6 +39,7 @@ type WorkersOptions = Pick<
   DispatcherOptions,
   | "log"
   | "proposals"
+  | "queues"
   | "self"
   | "steps"
   | "scheduler"
@@ -55,6 +58,8 @@ const CHECK_INTERVAL_MS = 100;
 const REOFFER_MS = 100;
 /** Delay before warning about a step that waits for a label that no node has, in ms. */
 const WARN_MS = 5000;
+/** Maximum number of warnings about steps without a key. A program may have a queue for each customer. */
+const KEY_WARNINGS_MAX = 100;
 
 /** The workers of one group. */
 export class Workers {
@@ -69,6 +74,12 @@ export class Workers {
   /** Steps that all their workers have refused. They are offered again shortly. */
   readonly #deferred = new Set<StepPlacement>();
   readonly #queues = new StepQueues();
+  /** Null outside of a term. */
+  #keys: StepKeys | null = null;
+  /** Steps that hold capacity in a queue. */
+  readonly #inQueues = new ChurnSet<StepPlacement>();
+  /** The workflows and queues for which a step without a key has been reported. */
+  readonly #warned = new Set<string>();
   readonly #inherited: InheritedSteps;
   readonly #isUnbounded: boolean;
   #term: number | null = null;
@@ -102,6 +113,7 @@ export class Workers {
   /** Called when this node starts to lead in `term`, with the active runs. */
   startTerm(term: number, runs: Iterable<ActiveRun>): void {
     this.#term = term;
+    this.#keys = new StepKeys(this.#options, term);
     if (this.#options.steps !== null) this.#inherited.startTerm(runs);
     this.#local.count = 0;
     this.membersChanged();
@@ -123,6 +135,8 @@ export class Workers {
     this.#queued.clear();
     this.#deferred.clear();
     this.#queues.clear();
+    this.#keys = null;
+    this.#inQueues.clear();
     const { scheduler, housekeeping } = this.#options;
     if (this.#checkTimer !== null) housekeeping.clearTimeout(this.#checkTimer);
     if (this.#reofferTimer !== null) scheduler.clearTimeout(this.#reofferTimer);
@@ -191,14 +205,20 @@ export class Workers {
 
   /** Creates a step's placement. Returns null if it needs none because it can only run here and no limit applies. */
   placementOf(task: Task, work: StepWork): StepPlacement | null {
-    const { runOn, queues, priority } = work.settings;
+    const { runOn, queues, queueKey, priority } = work.settings;
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
     // A schedule must keep time while the steps of its runs use all capacity.
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
+    if (queues.length > 0 && queueKey === "") this.#maybeWarnOfKey(task, work);
     const { stepPlacement } = this.#options.self;
     this.#placements += 1;
     this.#inherited.met({ runId: task.slot.runId, key: task.operation.key });
-    const requirements = { runOn: runOn === "any" ? stepPlacement : runOn, queues, priority };
+    const requirements = {
+      runOn: runOn === "any" ? stepPlacement : runOn,
+      queues,
+      queueKey,
+      priority,
+    };
     const placement = new StepPlacement(task, requirements, this.#placements);
     if (placement.runOn === "auto")
       placement.name = `${task.slot.run.workflowName}\n${task.operation.name}`;
@@ -221,7 +241,7 @@ export class Workers {
       return false;
     }
     const isRefused = placement.refusedBy !== null;
-    if ((isRefused || !this.#queued.hasOthers(placement)) && this.#tryAssign(placement))
+    if ((isRefused || !this.#queued.hasOthers(placement)) && this.#offer(placement) === "assigned")
       return true;
     placement.isWaiting = true;
     this.#setWaitTimeout(placement, leftMs);
@@ -230,6 +250,8 @@ export class Workers {
       this.#offerAgain();
     } else {
       this.#queued.add(placement);
+      // The steps ahead of it may only wait for their own keys.
+      if (placement.queueKey !== "") this.#assignWaiting();
       this.#scheduleCheck();
     }
     return false;
@@ -242,8 +264,14 @@ export class Workers {
     const isHere = replicaId === steps.replicaId();
     const worker = isHere ? this.#ownWorker(steps, this.#term) : this.#others.get(replicaId);
     if (worker?.replicaId !== replicaId) return false;
-    this.#sit(placement, worker);
+    this.#sit(placement, worker, true);
     return true;
+  }
+
+  /** Returns the replica id of a step's worker; 0 if no other node can lead. */
+  replicaIdOf({ remoteWorker }: StepPlacement): number {
+    if (remoteWorker !== null) return remoteWorker.replicaId;
+    return this.#others.size === 0 ? 0 : (this.#options.steps?.replicaId() ?? 0);
   }
 
   /** Lets an attempt on this node outlive the term. Returns its worker, or null if no other node can lead. */
@@ -279,11 +307,18 @@ export class Workers {
       placement.refusedBy ??= new Map();
       placement.refusedBy.set(worker, why);
     }
-    this.#release(placement);
+    // The step keeps its capacity in its queues. Otherwise it would wait again, and count towards a rate twice.
+    const next = placement.queues.length === 0 ? null : this.#choose(placement);
+    if (next === null) return this.#release(placement);
+    worker.count -= 1;
+    next.count += 1;
+    placement.worker = next;
+    this.#scheduleCheck();
   }
 
   /** Returns what a waiting step lacks. */
-  waitOf({ runOn, queues, refusedBy }: StepPlacement): "label" | "queue" | "worker" {
+  waitOf(placement: StepPlacement): "label" | "queue" | "worker" {
+    const { runOn, queues, queueKey, refusedBy } = placement;
     if (typeof runOn !== "string") {
       const isAble = (worker: StepWorker): boolean =>
         worker.hasLabel(runOn.label) && refusedBy?.get(worker) !== "unable";
@@ -293,7 +328,15 @@ export class Workers {
       if (![this.#local, ...open].some(isAble) && !others.some(({ isUnknown }) => isUnknown))
         return "label";
     }
+    if (queueKey !== "" && this.#keys?.hasCapacity(placement) === false) return "queue";
     return this.#queues.hasCapacity(queues, this.#options.scheduler.now()) ? "worker" : "queue";
+  }
+
+  /** Yields the steps that wait or hold capacity in a queue. Each stands for `count` steps with the same queues and key. */
+  *queuedSteps(): Iterable<[step: StepPlacement, count: number]> {
+    for (const step of [...this.#inQueues, ...this.#deferred]) yield [step, 1];
+    for (const { byKey } of this.#queued)
+      for (const steps of byKey.values()) yield [steps.next(true) as StepPlacement, steps.size];
   }
 
   // ---- private
@@ -349,28 +392,41 @@ export class Workers {
     invariant(worker.count > 0, "a step leaves a worker that has none");
     placement.worker = null;
     worker.count -= 1;
-    this.#queues.leave(placement.queues);
+    if (placement.queues.length > 0) {
+      this.#queues.leave(placement.queues);
+      this.#inQueues.delete(placement);
+    }
+    if (placement.queueKey !== "") {
+      this.#keys?.leave(placement);
+      this.#queued.release(placement.queueKey);
+    }
     if (!this.#queued.isEmpty) this.#assignWaiting();
   }
 
-  #tryAssign(placement: StepPlacement): boolean {
-    const { queues } = placement;
-    if (queues.length > 0 && !this.#inherited.isEmpty) return false;
-    if (queues.length > 0 && !this.#queues.hasCapacity(queues, this.#options.scheduler.now())) {
-      this.#assignAt(this.#queues.nextAt(queues));
-      return false;
+  /** Assigns the step if its queues, its key and a worker have capacity. */
+  #offer(placement: StepPlacement): Offer {
+    const { queues, queueKey } = placement;
+    if (queues.length > 0) {
+      const now = this.#options.scheduler.now();
+      if (!this.#inherited.isEmpty) return "full";
+      if (!this.#queues.hasCapacity(queues, now)) {
+        const nextAt = this.#queues.nextAt(queues);
+        if (nextAt > now) this.#assignAt(nextAt);
+        return "full";
+      }
+      if (queueKey !== "" && this.#keys?.mustWait(placement) === true) return "keyFull";
     }
     const worker = this.#choose(placement);
-    if (worker === null) return false;
+    if (worker === null) return "full";
     this.#sit(placement, worker);
-    return true;
+    return "assigned";
   }
 
   /** Checks the waiting steps again when a rate allows the next start. Runs wait for this timer, so it is not housekeeping. */
   #assignAt(time: number): void {
     const { scheduler } = this.#options;
-    const leftMs = time - scheduler.now();
-    if (leftMs <= 0 || (this.#rateTimer?.time ?? Infinity) <= time) return;
+    const leftMs = Math.max(0, time - scheduler.now());
+    if ((this.#rateTimer?.time ?? Infinity) <= time) return;
     if (this.#rateTimer !== null) scheduler.clearTimeout(this.#rateTimer.handle);
     const handle = scheduler.setTimeout(() => {
       this.#rateTimer = null;
@@ -379,11 +435,14 @@ export class Workers {
     this.#rateTimer = { time, handle };
   }
 
-  #sit(placement: StepPlacement, worker: StepWorker): void {
+  #sit(placement: StepPlacement, worker: StepWorker, isInherited = false): void {
     worker.count += 1;
     placement.worker = worker;
-    if (placement.queues.length > 0)
+    if (placement.queues.length > 0) {
       this.#queues.enter(placement.queues, this.#options.scheduler.now());
+      this.#inQueues.add(placement);
+    }
+    if (placement.queueKey !== "") this.#keys?.enter(placement, isInherited);
     if (!worker.isHere) this.#scheduleCheck();
   }
 
@@ -433,12 +492,17 @@ export class Workers {
     // The task of a paused run holds its step, which must not count towards a rate.
     const isPaused = ({ task }: StepPlacement): boolean =>
       task.slot.isPaused && task.isStartRecorded !== true;
-    for (const placement of this.#queued.dequeue((one) => isPaused(one) || this.#tryAssign(one))) {
+    const offer = (one: StepPlacement): Offer => (isPaused(one) ? "assigned" : this.#offer(one));
+    const due = this.#keys?.due;
+    while (due?.lowest !== undefined && due.lowest <= this.#options.scheduler.now())
+      this.#queued.release(due.take() as string);
+    for (const placement of this.#queued.dequeue(offer)) {
       this.#stopWaiting(placement);
       this.#options.inTurn(placement.task.slot, () => {
         placement.task.start();
       });
     }
+    if (due?.lowest !== undefined) this.#assignAt(due.lowest);
   }
 
   /** Polls the workers and checks the waiting steps. */
@@ -459,8 +523,23 @@ export class Workers {
     }, CHECK_INTERVAL_MS);
   }
 
+  /** Warns of a step that `perKey` does not limit, once for each workflow and queue. */
+  #maybeWarnOfKey({ slot: { run }, operation: { key } }: Task, { settings }: StepWork): void {
+    const { workflowName, workflowId } = run;
+    for (const { name: queue, keyConcurrency, keyRate } of settings.queues) {
+      if ((keyConcurrency ?? keyRate) === undefined) continue;
+      const id = `${workflowName}\n${queue}`;
+      if (this.#warned.has(id) || this.#warned.size >= KEY_WARNINGS_MAX) continue;
+      this.#warned.add(id);
+      this.#options.logger.warn(
+        { workflowName, workflowId, key, queue },
+        "a step has no queueKey, so perKey of its queue does not limit it; pass queueKey in the options of the step",
+      );
+    }
+  }
+
   #maybeWarn(waiting: WaitingStepQueue, now: number): void {
-    const { oldest } = waiting;
+    const oldest = waiting.keys.next(true)?.next(true);
     if (oldest === undefined || typeof oldest.runOn === "string") return;
     const { runOn, task } = oldest;
     const workers = [this.#local, ...this.#others.values()];

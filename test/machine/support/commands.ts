@@ -310,7 +310,7 @@ export function terminate(options: Run & { reason?: string } = {}): Command {
 /** Admits runs of the queue "mail". */
 export function admit(
   runs: readonly Run[],
-  options: Partial<Pick<Admit, "queue" | "windowMs" | "nextInCycle">> = {},
+  options: Partial<Pick<Admit, "queue" | "windowMs" | "nextInCycle" | "stepKeys">> = {},
 ): Command {
   return { type: "Admit", queue: "mail", runs: runs.map(ref), windowMs: 0, ...options };
 }

@@ -669,12 +669,12 @@ export class NaiveMachine {
     return `existing ${run.runNumber}`;
   }
 
-  #admit({ queue, runs, windowMs, nextInCycle }: Admit): string {
+  #admit({ queue, runs, windowMs, nextInCycle, stepKeys = [] }: Admit): string {
     if (nextInCycle === 1) this.queueCycles.delete(queue);
     else if (nextInCycle !== undefined) this.queueCycles.add(queue);
     const known = this.queueStarts.get(queue) ?? [];
     const kept = known.filter((time) => time > this.time - windowMs);
-    let isAny = false;
+    let isAny = stepKeys.length > 0;
     for (const { workflowId, runId } of runs) {
       const run = this.runs.find(
         (one) =>

@@ -144,7 +144,10 @@ export class RandomLog {
       placed(key, number, { ...target, replicaId: 1 + random.below(3) }),
       suspended(number, target),
       updateCompleted(random.pick([this.#request, number]), target),
-      admit([target], { windowMs: random.pick([0, 20]) }),
+      admit([target], {
+        windowMs: random.pick([0, 20]),
+        ...(number % 4 === 0 && { stepKeys: ["a", "a"] }),
+      }),
       admit([target, this.#target()], { windowMs: 20, nextInCycle: 1 + (number % 3) }),
       queueSet({ request: this.#nextRequest(), isPaused: random.chance(0.5) }),
     ]);

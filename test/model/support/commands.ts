@@ -544,6 +544,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
       runs: fc.array(fc.record(ref), { maxLength: 3 }),
       windowMs: anyNumber,
       nextInCycle: fc.integer({ min: 1, max: 10 }),
+      stepKeys: fc.array(queueName, { minLength: 1, maxLength: 3 }),
     },
     { requiredKeys: ["type", "queue", "runs", "windowMs"] },
   ),

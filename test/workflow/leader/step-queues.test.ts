@@ -4,7 +4,7 @@ import type { StepQueue } from "../../../src/api/queue.ts";
 import { StepQueues } from "../../../src/workflow/leader/step-queues.ts";
 
 test.each<[string, StepQueue["rate"]]>([
-  ["a concurrency", null],
+  ["a concurrency", undefined],
   ["a rate", { limit: 2, perMs: 1000 }],
 ])("a queue for each of 10,000 customers, with %s, is removed when it is idle", (_, rate) => {
   const queues = new StepQueues();
@@ -21,7 +21,7 @@ test.each<[string, StepQueue["rate"]]>([
 test("a rate limit still applies while its queue is idle", () => {
   const queues = new StepQueues();
   const one = [{ name: "one", concurrency: 5, rate: { limit: 2, perMs: 1000 } }];
-  const other = [{ name: "other", concurrency: 5, rate: null }];
+  const other = [{ name: "other", concurrency: 5 }];
   for (const now of [0, 100]) {
     queues.enter(one, now);
     queues.leave(one);

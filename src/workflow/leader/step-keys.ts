@@ -1,0 +1,95 @@
+/**
+ * Enforces `perKey` for steps: counts the attempts of each key, and knows when a key that is at its rate may start another.
+ *
+ * The limits hold under the next leader. It finds the attempts in flight because their workers are recorded before they start
+ * (step-task.ts), and it reads the starts that count towards a rate from the state.
+ */
+import type { StepQueue } from "../../api/queue.ts";
+import { ADMIT_RUNS_MAX } from "../../model/base/limits.ts";
+import { encodeCommand } from "../../model/commands/command.ts";
+import { stepStartsQueue, stepStartsWindow } from "../../model/commands/queue-commands.ts";
+import { MinHeap } from "../../util/min-heap.ts";
+import type { DispatcherOptions } from "./dispatcher.ts";
+import { NO_OWNER } from "./proposals.ts";
+import { StepQueues } from "./step-queues.ts";
+import type { StepPlacement } from "./waiting-steps.ts";
+
+type StepKeysOptions = Pick<DispatcherOptions, "log" | "proposals" | "queues" | "scheduler">;
+
+/** The keys of all step queues in one term. Times are monotonic, in ms. */
+export class StepKeys {
+  /** Keys that are at their rate, by the time at which they have capacity again. */
+  readonly due: MinHeap<string> = new MinHeap();
+  readonly #options: StepKeysOptions;
+  readonly #term: number;
+  readonly #counts = new StepQueues();
+  /** Starts that are not proposed yet, by the window of their rate. */
+  readonly #unstored = new Map<number, string[]>();
+
+  constructor(options: StepKeysOptions, term: number) {
+    this.#options = options;
+    this.#term = term;
+    const queues = options.queues();
+    const offsetMs = options.scheduler.now() - options.log.machineTimeNow();
+    for (const queue of queues.names()) {
+      const windowMs = stepStartsWindow(queue);
+      if (windowMs === undefined) continue;
+      for (const { machineTime, counts } of queues.get(queue)?.rows ?? [])
+        for (const [name, count] of counts)
+          this.#counts.addStarts(name, { at: machineTime + offsetMs, count, windowMs });
+    }
+  }
+
+  hasCapacity(step: StepPlacement): boolean {
+    return this.#counts.hasCapacity(limitsOf(step), this.#options.scheduler.now());
+  }
+
+  /** Returns true if the step's key is at a limit. If that is a rate, adds the key to `due`. */
+  mustWait(step: StepPlacement): boolean {
+    const [limits, now] = [limitsOf(step), this.#options.scheduler.now()];
+    if (this.#counts.hasCapacity(limits, now)) return false;
+    const nextAt = this.#counts.nextAt(limits);
+    if (nextAt > now) this.due.add(nextAt, step.queueKey);
+    return true;
+  }
+
+  /** Counts an attempt. One that an earlier leader has started is in the stored starts already. */
+  enter(step: StepPlacement, isInherited: boolean): void {
+    const [limits, { scheduler }] = [limitsOf(step), this.#options];
+    this.#counts.enter(
+      limits.filter(({ rate }) => rate === undefined),
+      scheduler.now(),
+    );
+    for (const { name, rate } of isInherited ? [] : limits) {
+      if (rate === undefined) continue;
+      this.#counts.addStarts(name, { at: scheduler.now(), count: 1, windowMs: rate.perMs });
+      if (this.#unstored.size === 0) scheduler.setImmediate(this.#store);
+      const names = this.#unstored.get(rate.perMs) ?? [];
+      this.#unstored.set(rate.perMs, names);
+      if (names.push(name) === ADMIT_RUNS_MAX) this.#store();
+    }
+  }
+
+  /** Counts an attempt that is no longer in flight. */
+  leave(step: StepPlacement): void {
+    this.#counts.leave(limitsOf(step).filter(({ rate }) => rate === undefined));
+  }
+
+  /** Proposes the starts in batches, because apply rewrites the row of the current ms for each command. */
+  readonly #store = (): void => {
+    for (const [windowMs, stepKeys] of this.#unstored) {
+      const queue = stepStartsQueue(windowMs);
+      const command = encodeCommand({ type: "Admit", queue, runs: [], windowMs, stepKeys });
+      this.#options.proposals.propose(command, this.#term, "engine", NO_OWNER);
+    }
+    this.#unstored.clear();
+  };
+}
+
+/** Returns each limit of a step's key as a queue of its own. The names are stored, and are unique because no name has a line break. */
+function limitsOf({ queues, queueKey }: StepPlacement): StepQueue[] {
+  return queues.flatMap(({ name, keyConcurrency: concurrency, keyRate: rate }) => [
+    { name: `${name}\n${queueKey}`, concurrency },
+    ...(rate === undefined ? [] : [{ name: `${name}\n${queueKey}\n${rate.perMs}`, rate }]),
+  ]);
+}
