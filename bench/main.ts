@@ -28,6 +28,7 @@ import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
 import { measureSchedules } from "./schedules.ts";
 import { runSleepers } from "./sleepers.ts";
+import { measureStepKeys } from "./step-keys.ts";
 import { workloads } from "./workflows.ts";
 
 const USAGE = `Usage: npm run bench -- BENCHMARK [options]
@@ -51,6 +52,7 @@ Benchmarks (default: --workload W1 --nodes 1):
   --disk 5000                                 bytes on disk for one of that many ended runs
   --queued 100000                             that many runs in a queue
   --backlog 500000 [--nodes 3]                that many runs that wait for ten step slots
+  --step-keys 100000                          steps of that many customers in one queue
   --burst 500000                              that many sleeping runs that fall due together
   --schedules 1000                            creating and listing that many schedules
   --large-values 8                            steps that return that many MB, on three nodes
@@ -97,6 +99,7 @@ const { values, positionals } = parseArgs({
     deleting: { type: "string" },
     disk: { type: "string" },
     backlog: { type: "string" },
+    "step-keys": { type: "string" },
     burst: { type: "string" },
     schedules: { type: "string" },
     "large-values": { type: "string" },
@@ -195,6 +198,7 @@ const SIZED = [
     min: 10_000,
     measure: (runs: number) => measureBacklog(runs, Number(oneOf("nodes", ["1", "3"]))),
   },
+  { option: "step-keys", min: 1, measure: measureStepKeys },
   { option: "burst", min: 100, measure: measureBurst },
   { option: "schedules", min: 1, measure: measureSchedules },
   { option: "large-values", min: 1, measure: measureLargeValues },

@@ -231,6 +231,13 @@ test("17: each shop sends letters up to its limit, and none waits for another", 
   ]);
 });
 
+test("40: each customer has two calls at a time, and the small one ends first", async () => {
+  expect((await example("40-customer-limits.ts")).trim().split("\n")).toEqual([
+    "tea: 1 translated, at most 1 at a time",
+    "books: 12 translated, at most 2 at a time",
+  ]);
+});
+
 test("23: a web server that is no member takes orders, also while the node restarts", async () => {
   expect((await example("23-web-shop.ts")).trim().split("\n")).toEqual([
     "POST /orders/1?item=tea: 201 order taken",
