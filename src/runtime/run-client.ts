@@ -379,9 +379,9 @@ export class RunClient implements WorkflowClient {
     if (dispatch === undefined) return;
     parseQueueEntry(workflow, { queueKey, priority, debounce: null }, "schedule.start");
     const knownLevel = await this.#options.levelOfOthers?.(this.#readBounds("schedule"));
-    if (knownLevel === undefined || knownLevel >= LEVELS.rules4) return;
+    if (knownLevel === undefined || knownLevel >= LEVELS.scheduleDispatch) return;
     const call = `a schedule with ${Object.keys(dispatch).join(", ")}`;
-    throw new UpgradeInProgressError({ call, commandLevel: LEVELS.rules4, knownLevel });
+    throw new UpgradeInProgressError({ call, commandLevel: LEVELS.scheduleDispatch, knownLevel });
   }
 
   async listRuns(filter?: RunFilter, page?: PageOptions & CallOptions): Promise<RunPage> {

@@ -1,5 +1,5 @@
 /**
- * Goal: each way to start a run honours an option or refuses it, as the table in docs/reference/client.md says.
+ * Goal: each way to start a run honours an option or refuses it, as the table in docs/reference/start-options.md says.
  * Method: every cell is tried on three nodes on virtual time. HTTP and the command line reach their handlers without sockets.
  */
 import { readFileSync } from "node:fs";
@@ -16,7 +16,7 @@ type Option = keyof StartInput;
 /** Options are passed untyped, as a JavaScript program would. */
 type Start<Options = never> = (options: Options) => Promise<{ readonly workflowId: string }>;
 
-const [COLUMNS = [], ...ROWS] = readFileSync("docs/reference/client.md", "utf8")
+const [COLUMNS = [], ...ROWS] = readFileSync("docs/reference/start-options.md", "utf8")
   .split(/\r?\n/)
   .filter((line) => /^\| option \| `start|\| (yes|no) \|$/.test(line))
   .map((line) => line.replaceAll("`", "").slice(2, -2).split(" | "));

@@ -48,7 +48,7 @@ const WORDS: Readonly<Record<string, string>> = {
   "string | readonly string[]": "text, list of text",
   OverlapPolicy: "[policy](schedules.md#when-runs-overlap)",
   'Omit<StartOptions, "workflowId" | "ifRunning" | "ifClosed" | "debounce">':
-    "`{ runTimeout, attributes, memo, metadata }`",
+    "[options of a start](../reference/start-options.md)",
   Interceptor: "[interceptors](metadata.md#interceptors)",
   MetadataInput: "[strings by name](metadata.md)",
   '"any" | "auto" | "leader" | "others" | { readonly label: string }':

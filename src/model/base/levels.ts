@@ -66,6 +66,8 @@ export const LEVELS = {
 
   /** Replay rules 4. */
   rules4: 6,
+  /** `start.dispatch` of a schedule, which an older leader would ignore. */
+  scheduleDispatch: 6,
   /** `StepAttemptFailed.uncounted`, which apply adds up in the step's row. */
   uncountedAttempts: 6,
   /** An orderly stop records its attempts as failed. An older leader would not know that their outcome is unknown. */
