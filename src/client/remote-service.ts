@@ -49,7 +49,8 @@ export interface RemoteServiceOptions {
 }
 
 /** A request to the API. It is a POST if it has a body. */
-interface ApiCall extends Pick<Outgoing, "query" | "body" | "pollMs" | "requestId"> {
+interface ApiCall
+  extends Pick<Outgoing, "query" | "body" | "pollMs" | "requestId" | "sendsTimeout"> {
   /** Path segments below `/api/v1`, not yet encoded. */
   readonly parts: readonly string[];
   readonly accept?: string;
@@ -113,8 +114,16 @@ export class RemoteService implements api.WorkflowService {
     };
     // A start without a workflow id gives a new run its request id.
     const requestId = debounceKey === undefined ? undefined : workflowId;
+    // Such a start may wait for an ending run, and must stop before this client does.
+    const sendsTimeout = request.ifClosed !== "useExisting";
     return this.#change(
-      { parts: ["runs"], body, requestId, name: `start of ${JSON.stringify(workflowId)}` },
+      {
+        parts: ["runs"],
+        body,
+        requestId,
+        sendsTimeout,
+        name: `start of ${JSON.stringify(workflowId)}`,
+      },
       bounds,
     );
   }

@@ -43,6 +43,8 @@ export interface Outgoing {
   readonly pollMs?: number | undefined;
   /** For commands: the limit of each attempt, in ms. Each address is tried once, unless a change may have been applied. */
   readonly attemptMs?: number | undefined;
+  /** If true, each attempt tells the node how much of `timeoutMs` is left. */
+  readonly sendsTimeout?: boolean | undefined;
   /** If true, the body of a successful response is left for the caller to read. */
   readonly isStreamed?: boolean | undefined;
   readonly abortSignal?: AbortSignal | undefined;
@@ -125,7 +127,7 @@ export class Sender {
         const waitMs = isFirst ? pollMs : 0;
         const limitMs = attemptMs ?? waitMs + Math.min(shareMs, ATTEMPT_MS_MAX);
         const { reply, failure, isLost } = await deadline.watch(limitMs, () =>
-          this.#attempt(url, request, { limitMs, waitMs }),
+          this.#attempt(url, request, { limitMs, waitMs, leftMs: deadline.leftMs }),
         );
         const isRepeatable = !isChange || requestId !== undefined;
         const isFinal = failure === null && reply !== null && !(isUnknown && isTurnedAway(reply));
@@ -164,7 +166,7 @@ export class Sender {
   #attempt(
     base: URL,
     request: Outgoing,
-    { limitMs, waitMs }: { readonly limitMs: number; readonly waitMs: number },
+    { limitMs, waitMs, leftMs }: Readonly<Record<"limitMs" | "waitMs" | "leftMs", number>>,
   ): Promise<Attempt> {
     const { method, body, requestId, pollMs } = request;
     const url = new URL(request.path, base);
@@ -180,6 +182,9 @@ export class Sender {
       const bearer = await token();
       if (bearer !== undefined) headers.set("authorization", `Bearer ${bearer}`);
       if (requestId !== undefined) headers.set("x-request-id", requestId);
+      // A header, because an older node refuses unknown parameters.
+      if (request.sendsTimeout)
+        headers.set("x-call-timeout", `${Math.max(1, Math.floor(leftMs))}ms`);
       if (body !== undefined) headers.set("content-type", "application/json");
       const init = { method, headers, body: JSON.stringify(body), signal };
       try {

@@ -3,7 +3,7 @@ import { defineWorkflow, type StepContext, type StepOptions } from "raftwork";
 import { expect } from "vitest";
 import { errorOf } from "../support/promises.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
-import { CALL_MODES, describeModes, openIn, withQuickCluster } from "./modes.ts";
+import { CALL_MODES, describeModes, eventsOf, openIn, withQuickCluster } from "./modes.ts";
 
 const inbox = defineWorkflow({ name: "inbox", version: 1 }, async (ctx, cleanUpMs: number) => {
   const items: unknown[] = [];
@@ -94,6 +94,21 @@ describeModes(withQuickCluster(CALL_MODES, "concurrent"), (mode, test) => {
       expect(await runtime.updateWithStart(inbox, { ...ada, input: 1 }, "count")).toBe(0);
     });
   }
+
+  test("a run that does not end within callTimeout gets the signal, with a warning", async () => {
+    await using runtime = await ending(8000);
+    const options = { ...item(1), callTimeout: "4s" } as const;
+    expect(await runtime.startWorkflow(inbox, 1, options)).toMatchObject(SAME);
+    expect((await eventsOf(runtime.run)).filter((one) => /^signal/i.test(one))).toHaveLength(2);
+    expect(runtime.warnings()).toHaveLength(1);
+  });
+
+  test("a longer callTimeout outlasts a long clean-up", async () => {
+    await using runtime = await ending(17_000);
+    expect(await runtime.startWorkflow(inbox, 1, { ...anew, callTimeout: "1m" })).toMatchObject(
+      NEXT,
+    );
+  });
 
   test("a plain start, a repeated signal and a signal that the clean-up awaits do not wait", async () => {
     await using runtime = await ending(8000);

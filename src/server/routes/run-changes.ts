@@ -361,6 +361,8 @@ async function start(
   const options = {
     workflowId: isMerged ? undefined : key,
     ifClosed: update && ("startNew" as const),
+    callTimeout: (call.request.headers.get("x-call-timeout") ??
+      undefined) as CallOptions["callTimeout"],
     ...(choices as StartOptions & CallOptions),
     attributes: decoded("attributes", attributes) as StartOptions["attributes"],
     memo: decoded("memo", memo) as StartOptions["memo"],
