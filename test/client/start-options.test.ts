@@ -150,9 +150,9 @@ function fromWorkflow(isChild: boolean): Start {
 }
 
 async function post(options: object, key = newId()): ReturnType<Start> {
-  const response = await send(new URL("http://localhost/api/v1/runs"), {
+  const response = await send(new URL(`http://localhost/api/v1/runs?requestId=${key}`), {
     method: "POST",
-    headers: { "content-type": "application/json", "idempotency-key": key },
+    headers: { "content-type": "application/json" },
     body: JSON.stringify({ workflow: "job", ...options }),
   });
   const body = (await response.json()) as { workflowId: string; detail: string };

@@ -356,10 +356,8 @@ async function start(
   const decoded = (field: string, sent: typeof input): unknown =>
     decodeInput(sent, field, call.view.isExact);
   const key = call.request.headers.get("idempotency-key") ?? undefined;
-  // With a workflow id, such a start would not be merged. `call.client` still names a new run after the key.
-  const isMerged = choices.debounce !== undefined && choices.queueKey !== undefined;
   const options = {
-    workflowId: isMerged ? undefined : key,
+    workflowId: key,
     ifClosed: update && ("startNew" as const),
     callTimeout: (call.request.headers.get("x-call-timeout") ??
       undefined) as CallOptions["callTimeout"],
@@ -371,7 +369,7 @@ async function start(
   // With the default policies, a key that is the workflow id deduplicates as such: a repeat finds the run, and gets 200.
   const isPlain =
     (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal ?? update) === undefined;
-  const client = key !== undefined && isPlain && !isMerged ? call.node.runtime : call.client;
+  const client = key !== undefined && isPlain ? call.node.runtime : call.client;
   const first = update && { ...update, input: decoded("update.input", update.input) };
   const run = await client
     .startWith(workflow, decoded("input", input), options, first)
