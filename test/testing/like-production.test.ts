@@ -89,7 +89,8 @@ describe.each(KITS)("$kit", ({ open }) => {
     const messages = { queries: { read: query(slow) }, updates: { write: update(slow) } };
     const entity = defineWorkflow({ name: "entity", version: 1, ...messages }, async (ctx) => {
       ctx.onQuery("read", (value) => value);
-      ctx.onUpdate("write", { handle: (value) => value });
+      ctx.onUpdate("write", { handle: (_, value) => value });
+      await ctx.step("load", () => {});
       await ctx.sleep("1d");
     });
     await using runtime = await open({ workflows: [entity] });
