@@ -9,36 +9,24 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { generateText, isStepCount, tool } from "ai";
-import { MockLanguageModelV4 } from "ai/test";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { type Approval, durable, type OpenApproval, type ToolStep } from "raftwork/ai";
 import { serve } from "raftwork/server";
+import { scriptedModel } from "raftwork/testing";
 import { z } from "zod";
 
-/** The mock model's responses: it searches, buys the report, and answers. */
+/** The model's responses: it searches, buys the report, and answers. */
 const script = [
-  { type: "tool-call", toolName: "search", input: '{"query":"market for tea"}' },
-  { type: "tool-call", toolName: "buyReport", input: '{"id":"tea-2030","dollars":40}' },
-  { type: "text", text: "People drink 300 billion litres a year." },
+  { toolCalls: [{ toolName: "search", input: { query: "market for tea" } }] },
+  { toolCalls: [{ toolName: "buyReport", input: { id: "tea-2030", dollars: 40 } }] },
+  { text: "People drink 300 billion litres a year." },
 ] as const;
 let paid = 0;
 // Replace it with `openai("gpt-5")` of @ai-sdk/openai, or any other model of the AI SDK.
-const model = new MockLanguageModelV4({
-  doGenerate: async ({ prompt }) => {
-    paid += 1;
-    console.log(`model: call ${paid}`);
-    const next = script[prompt.filter(({ role }) => role === "tool").length] ?? script[2];
-    const reason = next.type === "text" ? "stop" : "tool-calls";
-    return {
-      content: [next.type === "text" ? next : { ...next, toolCallId: `call-${paid}` }],
-      finishReason: { unified: reason, raw: reason },
-      usage: {
-        inputTokens: { total: 100, noCache: 100, cacheRead: 0, cacheWrite: 0 },
-        outputTokens: { total: 20, text: 20, reasoning: 0 },
-      },
-      warnings: [],
-    };
-  },
+const model = scriptedModel(({ prompt }) => {
+  paid += 1;
+  console.log(`model: call ${paid}`);
+  return script[prompt.filter(({ role }) => role === "tool").length] ?? script[2];
 });
 
 const tools = {

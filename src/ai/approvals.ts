@@ -7,6 +7,9 @@ import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { APPROVAL_SIGNAL, APPROVAL_SIGNAL_QUERY, APPROVALS_VARIABLE } from "../model/base/names.ts";
+import { decodeWithoutTypes, encodePayload } from "../model/values/payload-codec.ts";
+import { firstDifference } from "../workflow/execution/verification.ts";
+import { asJson } from "./tool-calls.ts";
 
 /** A decision on an approval request: the payload of the signal. */
 export interface Approval {
@@ -23,6 +26,12 @@ export interface OpenApproval {
   /** The provider's id of the call. Providers may reuse ids. */
   readonly toolCallId: string;
   readonly input: unknown;
+}
+
+/** A decision, as the tool gets it. */
+export interface Decision extends Approval {
+  /** False if the request showed another input than this code has parsed. It differs between replays, so only steps may act on it. */
+  readonly isSameInput: boolean;
 }
 
 type Pending = Readonly<Record<string, OpenApproval>>;
@@ -59,16 +68,22 @@ export class Approvals {
   }
 
   /** Publishes a request and waits for the decision, without a timeout. */
-  async request(context: WorkflowContext, call: OpenApproval): Promise<Approval> {
+  async request(context: WorkflowContext, call: OpenApproval): Promise<Decision> {
+    // The code may no longer have a tool that needs approval.
+    this.listen();
+    // A schema may return an instance of a class.
+    const input =
+      storedForm(call.input) === undefined ? asJson(call.input, call.input) : call.input;
     const id = context.uuid();
     this.#decisions.set(id, null);
     // The run's own context creates the variable, so that its name does not include a scope.
     this.#variable ??= this.#context.replicatedVar<Pending>(APPROVALS_VARIABLE, {});
     const variable = await this.#variable;
     try {
-      await variable.update((pending) => ({ ...pending, [id]: call }));
+      const shown = await variable.update((pending) => ({ ...pending, [id]: { ...call, input } }));
+      const isSameInput = firstDifference(storedForm(input), storedForm(shown[id]?.input)) === null;
       await context.condition(() => this.#decisions.get(id) !== null);
-      return this.#decisions.get(id) ?? { id, approved: false };
+      return { id, approved: false, ...this.#decisions.get(id), isSameInput };
     } finally {
       this.#decisions.delete(id);
       await variable.update(({ [id]: _decided, ...pending }) => pending);
@@ -86,5 +101,14 @@ export class Approvals {
       return;
     }
     this.#decisions.set(id, { id, approved, ...(typeof reason === "string" && { reason }) });
+  }
+}
+
+/** Returns a value as the history would have it; undefined if it cannot be stored. */
+function storedForm(value: unknown): unknown {
+  try {
+    return decodeWithoutTypes(encodePayload(value, { field: "", limitBytes: Infinity }), "");
+  } catch {
+    return undefined;
   }
 }

@@ -2,14 +2,17 @@
  * Makes agents of the AI SDK durable. The SDK's loop runs unchanged in the workflow function, and each call of a model or a tool is a step.
  * A replay gets the recorded results and calls no provider.
  */
-import type { LanguageModel, ToolSet } from "ai";
-import type { WorkflowContext } from "../api/context.ts";
+import type { LanguageModel, ToolSet, UIMessage } from "ai";
+import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { optionsObject } from "../api/options.ts";
-import { APPROVAL_SIGNAL } from "../model/base/names.ts";
+import { APPROVAL_SIGNAL, assertWellFormed } from "../model/base/names.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
+import { assertFunction } from "../workflow/execution/context/scope-operations.ts";
 import { Approvals } from "./approvals.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
+import { ToolCalls } from "./tool-calls.ts";
 import { durableTools, type ToolsOptions } from "./tools.ts";
+import { readMessage } from "./ui-message.ts";
 import { UiTools } from "./ui-tools.ts";
 import { type Usage, UsageCount } from "./usage.ts";
 
@@ -17,6 +20,14 @@ import { type Usage, UsageCount } from "./usage.ts";
 export interface DurableOptions {
   /** Name of the signal that approves or denies tool calls. @defaultValue "approval" */
   signal?: string | undefined;
+}
+
+/** Options of `saveMessage`, including those of its step. */
+export interface SaveMessageOptions extends StepOptions {
+  /** Name of the stream, as passed to `ai.model(model, { stream })`. */
+  stream: string;
+  /** The assistant's message that this run continues, after a tool that the browser has answered. @defaultValue none */
+  continues?: UIMessage | undefined;
 }
 
 /** Makes models and tools durable for the agents of one run. */
@@ -44,6 +55,19 @@ export interface DurableAi {
    * ```
    */
   tools<T extends ToolSet>(tools: T, options?: ToolsOptions<T>): T;
+  /**
+   * Calls `save` in a step, with the message that a browser builds from the stream, unless that is empty. It also works after a
+   * cancellation, so call it in a `finally` block. A step may be retried: store the message under its id.
+   *
+   * @example
+   * ```ts
+   * await durable(ctx).saveMessage({ stream: "answer" }, (message) => console.log(message.parts));
+   * ```
+   */
+  saveMessage(
+    options: SaveMessageOptions,
+    save: (message: UIMessage, step: StepContext) => unknown,
+  ): Promise<void>;
   /** Total usage of this run's models so far, for budgets. It is the same on every node. */
   readonly usage: Usage;
   /**
@@ -78,7 +102,8 @@ export function durable(ctx: WorkflowContext, options?: DurableOptions): Durable
   });
   const approvals = new Approvals(ctx, signal);
   const support = (ctx as WorkflowContext & { agentHost(): AgentSupport }).agentHost();
-  return new RunAi(ctx, { support, usage: new UsageCount(), approvals, uiTools: new UiTools() });
+  const tools = { uiTools: new UiTools(), toolCalls: new ToolCalls() };
+  return new RunAi(ctx, { support, usage: new UsageCount(), approvals, ...tools });
 }
 
 /** State that all scopes of a run share. */
@@ -87,6 +112,7 @@ interface Shared {
   readonly usage: UsageCount;
   readonly approvals: Approvals;
   readonly uiTools: UiTools;
+  readonly toolCalls: ToolCalls;
 }
 
 class RunAi implements DurableAi {
@@ -108,6 +134,27 @@ class RunAi implements DurableAi {
 
   tools<T extends ToolSet>(tools: T, options?: ToolsOptions<T>): T {
     return durableTools(tools, { context: this.#context, ...this.#shared }, options);
+  }
+
+  saveMessage(
+    options: SaveMessageOptions,
+    save: (message: UIMessage, step: StepContext) => unknown,
+  ): Promise<void> {
+    const { stream, continues, ...stepOptions } = { ...options };
+    assertWellFormed(stream, "saveMessage: stream");
+    assertFunction(save, "saveMessage: save");
+    const { workflowId, runNumber, abortSignal } = this.#context;
+    const empty: UIMessage = { id: `${workflowId}-${runNumber}`, role: "assistant", parts: [] };
+    // The browser may still answer a tool without `execute`.
+    const isOver = (name: string): boolean =>
+      abortSignal.aborted || this.#shared.uiTools.definition(name)?.["execute"] !== undefined;
+    const attempt = async (step: StepContext): Promise<void> => {
+      const run = step.client.getRun(workflowId, { runNumber });
+      const message = await readMessage(run, { stream, message: continues ?? empty, isOver });
+      if (message.parts.length > 0) await save(message, step);
+    };
+    const inScope = (scope: WorkflowContext) => scope.step("saveMessage", attempt, stepOptions);
+    return this.#context.scope("saveMessage", inScope, { shield: true, afterFailure: "repeat" });
   }
 
   in(scope: WorkflowContext): DurableAi {

@@ -3,13 +3,25 @@
 /** Human approval of tool calls. */
 export type { Approval, OpenApproval } from "./approvals.ts";
 /** Makes models and tools durable. */
-export { type DurableAi, type DurableOptions, durable } from "./durable.ts";
+export {
+  type DurableAi,
+  type DurableOptions,
+  durable,
+  type SaveMessageOptions,
+} from "./durable.ts";
 /** Callbacks that download and store files. */
 export type { Download, SaveFile } from "./files.ts";
 /** Options of models and tools. */
 export type { ModelOptions } from "./model.ts";
 export type { ToolInput, ToolStep, ToolsOptions } from "./tools.ts";
+/** Prepares a conversation for its next turn. */
+export { closeToolCalls } from "./ui-message.ts";
 /** Streams an agent to a browser. */
-export { type UiResponseOptions, uiResponse } from "./ui-response.ts";
+export {
+  type ApprovalResponseOptions,
+  approvalResponse,
+  type UiResponseOptions,
+  uiResponse,
+} from "./ui-response.ts";
 /** Token usage. */
 export type { Usage } from "./usage.ts";

@@ -26,7 +26,12 @@ export interface ModelResponse {
   readonly warnings: readonly unknown[];
   readonly providerMetadata?: unknown;
   readonly response?: ResponseMetadata | undefined;
+  /** Raftwork's own field: one entry for each tool call, or null if it is unknown. */
+  readonly verdicts?: readonly (Verdict | null)[];
 }
+
+/** How a tool call runs: not at all, as a step or in the workflow function, and whether after an approval. Histories store these names. */
+export type Verdict = "invalid" | "step" | "inline" | "askStep" | "askInline";
 
 /** The provider's metadata of a response. */
 export interface ResponseMetadata {
@@ -53,7 +58,9 @@ export interface PromptMessage {
 /** The options of a model call. */
 export interface ModelCall {
   readonly prompt: readonly PromptMessage[];
-  readonly tools?: readonly { readonly name: string }[] | undefined;
+  readonly tools?:
+    | readonly { readonly name: string; readonly providerOptions?: object }[]
+    | undefined;
   readonly headers?: Readonly<Record<string, string | undefined>> | undefined;
   readonly abortSignal?: AbortSignal | undefined;
 }

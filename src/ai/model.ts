@@ -17,6 +17,7 @@ import {
 } from "./files.ts";
 import type { AnyModel, ContentPart, ModelCall, ModelResponse } from "./model-spec.ts";
 import { readResponse, storedResponse, streamOf } from "./responses.ts";
+import { callsOf, type ToolCalls } from "./tool-calls.ts";
 import { chunksBefore, chunksOf, type UiChunk } from "./ui-chunks.ts";
 import type { UiTools } from "./ui-tools.ts";
 import type { UsageCount } from "./usage.ts";
@@ -49,6 +50,7 @@ interface ModelDependencies {
   readonly support: AgentSupport;
   readonly usage: UsageCount;
   readonly uiTools: UiTools;
+  readonly toolCalls: ToolCalls;
 }
 
 /** Returns a proxy of `model` whose calls are steps. */
@@ -107,8 +109,8 @@ class ModelCalls {
     }
     // With `stream` the provider is called in streaming mode, even for `generateText`.
     if (this.#stream !== undefined) return this.stream(call);
-    return this.#step(call, async (prepared, step) => {
-      const response = await this.#model.doGenerate(prepared);
+    return this.#step(call, async (model, prepared, step) => {
+      const response = await model.doGenerate(prepared);
       const files = new GeneratedFiles(step, this.#files);
       const content: ContentPart[] = [];
       for (const part of response.content) content.push(await files.resolve(part));
@@ -118,39 +120,48 @@ class ModelCalls {
 
   /** The call's `abortSignal` is not checked here: the SDK passes one of its own. The step's signal replaces it. */
   stream(call: ModelCall): Promise<ModelResponse> {
-    return this.#step(call, async (prepared, step) => {
+    return this.#step(call, async (model, prepared, step) => {
       const writer = this.#stream === undefined ? null : step.stream<UiChunk>(this.#stream);
       const write = async (chunks: readonly UiChunk[]): Promise<void> => {
         for (const chunk of chunks) await writer?.write(chunk);
       };
       await write(chunksBefore(prepared));
-      const { stream } = await this.#model.doStream(prepared);
+      const { stream } = await model.doStream(prepared);
       const files = new GeneratedFiles(step, this.#files);
       const tools = { offered: prepared.tools ?? [], uiTools: this.#deps.uiTools };
-      return readResponse(stream, async (received) => {
+      const response = await readResponse(stream, async (received) => {
         // Lets `heartbeatTimeout` detect a stalled provider.
         step.heartbeat();
         const part = await files.resolve(received);
         if (writer !== null) await write(await chunksOf(part, tools));
         return part;
       });
+      // Only a complete response is finished: readers retract any other when the next step starts.
+      await write([{ type: "finish-step" }]);
+      return response;
     });
   }
 
   async #step(
     call: ModelCall,
-    invoke: (call: ModelCall, step: StepContext) => PromiseLike<ModelResponse>,
+    invoke: (model: AnyModel, call: ModelCall, step: StepContext) => PromiseLike<ModelResponse>,
   ): Promise<ModelResponse> {
-    const { context, support, usage, uiTools } = this.#deps;
+    const { context, support, usage, uiTools, toolCalls } = this.#deps;
     rethrowEnding(call, support);
-    const attempt = async (step: StepContext): Promise<ModelResponse> => {
+    const withModel = async (step: StepContext, model: AnyModel): Promise<ModelResponse> => {
       try {
-        return storedResponse(await invoke(await this.#prepareCall(step, call), step));
+        const prepared = await this.#prepareCall(model, step, call);
+        const response = storedResponse(await invoke(model, prepared, step));
+        return support.rules.recordsToolCalls ? await toolCalls.record(call, response) : response;
       } catch (error) {
         throw providerFailure(withAdvice(error), { options: this.#options, attempt: step.attempt });
       }
     };
-    // No further `await` on this path: it would change the order in which concurrent agents create their steps, and break their replay.
+    const attempt = Object.assign((step: StepContext) => withModel(step, this.#model), {
+      withModel,
+    });
+    if (this.#stream !== undefined) support.countWriter(this.#stream, 1);
+    // No further `await` for a response without verdicts: it would change the order in which concurrent agents create their steps.
     try {
       const response = await context.step(
         this.#name,
@@ -159,18 +170,23 @@ class ModelCalls {
       );
       usage.add(response.usage);
       uiTools.expectCalls(response, this.#stream);
+      support.noteTools(callsOf(response).map(({ toolName }) => String(toolName)));
+      if (response.verdicts !== undefined) await toolCalls.expect(call, response);
       return response;
     } catch (error) {
       throw withAdvice(error);
+    } finally {
+      if (this.#stream !== undefined) support.countWriter(this.#stream, -1);
     }
   }
 
   async #prepareCall(
+    model: AnyModel,
     { abortSignal, idempotencyKey }: StepContext,
     call: ModelCall,
   ): Promise<ModelCall> {
     const prompt = await withFiles(call.prompt, {
-      supportedUrls: (await this.#model.supportedUrls) ?? {},
+      supportedUrls: (await model.supportedUrls) ?? {},
       download: this.#files.download,
       abortSignal,
     });

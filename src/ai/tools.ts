@@ -1,11 +1,20 @@
 /** Makes each call of a tool a step, after an approval if the tool requires one. */
+import { isDeepStrictEqual } from "node:util";
 import type { ToolSet } from "ai";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
-import { InvalidArgumentError, StepFailedError } from "../errors/index.ts";
+import { InvalidArgumentError, NonRetryableError, StepFailedError } from "../errors/index.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
-import type { Approvals } from "./approvals.ts";
-import type { UiTools } from "./ui-tools.ts";
+import type { Approvals, Decision } from "./approvals.ts";
+import {
+  asks,
+  type ExpectedCall,
+  type KnownTool,
+  type StandIn,
+  schemaOf,
+  type ToolCalls,
+} from "./tool-calls.ts";
+import type { ToolOutputWriter, UiTools } from "./ui-tools.ts";
 
 /** The input type of a tool. */
 export type ToolInput<T> = T extends { readonly execute?: infer Execute }
@@ -46,10 +55,16 @@ interface Refusal {
 }
 
 const ATTEMPTS_DEFAULT = 3;
+const REPEATABLE: StepOptions = { semantics: "atLeastOnce" };
 /** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
+const CHANGED = "The tool was changed or removed after this call, which did not run.";
+const CHANGED_IN_FLIGHT = "The tool was changed or removed during this call, which may have run.";
+/** The only field in the result of a step that did not execute, because its input is not approved. It holds the call's idempotency key. */
+const ASK_AGAIN = "raftwork.askAgain";
 
-type AnyExecute = (input: unknown, options?: ToolStep & { readonly toolCallId: string }) => unknown;
+type CallOptions = ToolStep & { readonly toolCallId: string };
+type AnyExecute = (input: unknown, options?: CallOptions) => unknown;
 type ToolHooks = Record<string, unknown> & {
   execute?: AnyExecute;
   toModelOutput?: (call: { readonly output: unknown }) => unknown;
@@ -64,6 +79,7 @@ interface ToolDependencies {
   readonly support: AgentSupport;
   readonly approvals: Approvals;
   readonly uiTools: UiTools;
+  readonly toolCalls: ToolCalls;
 }
 
 /** Returns copies of `tools` whose `execute` runs as a step. Tools without `execute` are returned unchanged. */
@@ -82,82 +98,203 @@ export function durableTools<T extends ToolSet>(
   if (Object.values(gates).some((gate) => gate !== undefined && gate !== false)) {
     deps.approvals.listen();
   }
-  const wrapped = Object.entries(byName).map(([name, tool]) => {
+  const standIns = new Map<string, KnownTool>();
+  const standIn: StandIn = (name) => {
+    if (Object.hasOwn(wrapped, name)) return standIns.get(name);
+    const stepOptions = toolStep(deps.support.withDefaults({}, "fail"));
+    const removed = { inputSchema: schemaOf(() => null) };
+    const known = durableTool(removed, { ...deps, name, gate: false, stepOptions, standIn });
+    standIns.set(name, known);
+    // Not enumerable: the SDK finds it by its name, but does not offer it to the model.
+    Reflect.defineProperty(wrapped, name, { value: known.durable });
+    return known;
+  };
+  deps.toolCalls.standIn = standIn;
+  const entries = Object.entries(byName).map(([name, tool]) => {
     deps.uiTools.define(name, tool);
     if (tool.execute === undefined) return [name, tool];
     const own = (steps as Readonly<Record<string, StepOptions | false | undefined>>)[name] ?? {};
     const stepOptions = own === false ? null : toolStep(deps.support.withDefaults(own, "fail"));
-    return [name, durableTool(tool, { ...deps, name, gate: gates[name], stepOptions })];
+    const known = durableTool(tool, { ...deps, name, gate: gates[name], stepOptions, standIn });
+    deps.toolCalls.add(known);
+    return [name, known.durable];
   });
-  return Object.fromEntries(wrapped) as T;
+  const wrapped = Object.fromEntries(entries) as T;
+  return wrapped;
 }
 
-interface ToolCalls extends ToolDependencies {
+interface ToolSettings extends ToolDependencies {
   readonly name: string;
   readonly gate: Gate;
   /** Null for a tool that runs in the workflow function. */
   readonly stepOptions: StepOptions | null;
+  readonly standIn: StandIn;
 }
 
-function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
-  const { context, support, approvals, uiTools, name, gate, stepOptions } = calls;
+function durableTool(tool: AnyTool, settings: ToolSettings): KnownTool {
+  const { context, support, approvals, name, gate, stepOptions, standIn } = settings;
   /** Calls that the SDK's loop makes on `durable` itself. Any other caller expects a rejection. */
   const sdkCalls = new Set<string>();
+  const expected = new Map<unknown, ExpectedCall[]>();
+  // Under earlier rules this function awaits nothing more, because that would change the order of concurrent steps.
   const execute: AnyExecute = async (input, options = { toolCallId: "" }) => {
-    const { toolCallId, abortSignal: sdkSignal } = options;
-    const writer = uiTools.takeCall(name, toolCallId);
-    const timeout = sdkSignal instanceof AbortSignal ? new ToolTimeout(sdkSignal) : null;
-    const run = async (step: StepContext): Promise<unknown> => {
-      const { idempotencyKey } = step;
-      const timer = timeout?.start(step.abortSignal);
-      const { abortSignal } = timer ?? step;
-      try {
-        const result = tool.execute?.(input, { ...options, abortSignal, idempotencyKey, step });
-        const output = await finalOutput(result, (value) => writer?.preview(step, value));
-        await writer?.output(step, output);
-        return output;
-      } catch (error) {
-        const isLast =
-          stepOptions?.semantics === "atMostOnce" ||
-          (step.attempt === stepOptions?.retry?.maximumAttempts &&
-            stepOptions.retry.whenExhausted !== "park");
-        if (isLast) await writer?.error(step, errorText(error, options));
-        throw error;
-      } finally {
-        timer?.stop();
-      }
-    };
+    const { toolCallId } = options;
+    const call = new ToolCall(tool, settings, [input, options], expected.get(toolCallId)?.shift());
     try {
-      // Only `false` skips the approval, so a faulty function fails safe.
-      if ((typeof gate === "function" ? gate(input) : (gate ?? false)) !== false) {
-        const decision = await approvals.request(context, { toolName: name, toolCallId, input });
-        if (!decision.approved) return { refused: decision.reason ?? REFUSED } satisfies Refusal;
+      for (let isAsking = call.needsApproval(); ; isAsking = true) {
+        const asked = { toolName: name, toolCallId, input };
+        const decision = isAsking ? await approvals.request(context, asked) : null;
+        let output: unknown = { refused: decision?.reason ?? REFUSED } satisfies Refusal;
+        if (decision?.approved !== false) {
+          if (stepOptions !== null || (isAsking && support.rules.recordsToolCalls)) {
+            output = await call.step(decision);
+            if (call.asksAgain(output)) continue;
+            if (stepOptions !== null) return output;
+          }
+          output = await finalOutput(tool.execute?.(input, options));
+        }
+        if (call.isBesideApproval) await call.show((writer, step) => writer.output(step, output));
+        return output;
       }
-      if (stepOptions === null) return await finalOutput(tool.execute?.(input, options));
-      return await context.step(name, run, stepOptions);
-    } catch (error) {
-      if (support.noteEnding(error) && sdkCalls.has(toolCallId)) return endLoop(durable, error);
+    } catch (thrown) {
       // The model needs the cause, not the number of attempts.
-      throw error instanceof StepFailedError ? error.cause : error;
+      const cause = thrown instanceof StepFailedError ? thrown.cause : thrown;
+      let error = thrown;
+      if (call.isBesideApproval && !support.noteEnding(thrown)) {
+        const shown = call.show((writer, step) => writer.error(step, errorText(cause, options)));
+        error = (await shown.catch((cancelled: unknown) => cancelled)) ?? thrown;
+      }
+      if (support.noteEnding(error) && sdkCalls.has(toolCallId)) return endLoop(durable, error);
+      throw cause;
     } finally {
-      timeout?.close();
+      call.timeout?.close();
       sdkCalls.delete(toolCallId);
     }
   };
   const durable: ToolHooks = { ...tool, execute };
-  const { toModelOutput, onInputAvailable } = tool;
+  const { toModelOutput, onInputAvailable, inputSchema } = tool;
+  const needsApproval = (input: unknown): boolean => isGated(gate, input);
+  const isStep = stepOptions !== null;
+  const known = { durable, inputSchema, isStep, needsApproval, expected, standIn };
   if (typeof toModelOutput === "function") {
     // The user's `toModelOutput` expects the tool's own output, not a refusal.
     durable.toModelOutput = (call) =>
       isRefusal(call.output) ? { type: "json", value: call.output } : toModelOutput(call);
   }
   // The SDK awaits this hook, which under earlier rules would change the order in which concurrent agents create their steps.
-  if (!support.rules.guardsAgentTools) return durable;
+  if (!support.rules.guardsAgentTools) return known;
   durable.onInputAvailable = function (this: unknown, call) {
     if (this === durable) sdkCalls.add(call.toolCallId);
     return onInputAvailable?.call(this, call);
   };
-  return durable;
+  return known;
+}
+
+/** Only `false` skips the approval, so a faulty function fails safe. */
+function isGated(gate: Gate, input: unknown): boolean {
+  return (typeof gate === "function" ? gate(input) : (gate ?? false)) !== false;
+}
+
+/** One call of a tool. The history decides which operations it makes; the current code decides, within its step, whether the tool executes. */
+class ToolCall {
+  readonly timeout: ToolTimeout | null;
+  readonly isBesideApproval: boolean;
+  readonly #tool: AnyTool;
+  readonly #settings: ToolSettings;
+  readonly #input: unknown;
+  readonly #options: CallOptions;
+  readonly #recorded: ExpectedCall | undefined;
+  readonly #writer: ToolOutputWriter | undefined;
+  /** That of the call's first step, once it has another: an earlier attempt may have had its effect. */
+  #idempotencyKey: string | undefined;
+
+  constructor(
+    tool: AnyTool,
+    settings: ToolSettings,
+    [input, options]: [unknown, CallOptions],
+    recorded: ExpectedCall | undefined,
+  ) {
+    const { toolCallId, abortSignal } = options;
+    this.#recorded = recorded;
+    this.#tool = tool;
+    this.#settings = settings;
+    this.#input = input;
+    this.#options = options;
+    this.#writer = settings.uiTools.takeCall(settings.name, toolCallId);
+    this.timeout = abortSignal instanceof AbortSignal ? new ToolTimeout(abortSignal) : null;
+    this.isBesideApproval = this.#recorded?.isBesideApproval === true;
+  }
+
+  /** @throws if the call was invalid when the model made it. */
+  needsApproval(): boolean {
+    const { verdict = null, parsed } = this.#recorded ?? {};
+    if (verdict === "invalid") throw new NonRetryableError(CHANGED);
+    // The record does not apply to an input that a hook or a wrapper has replaced.
+    const applies = parsed === null || (parsed && isDeepStrictEqual(parsed.value, this.#input));
+    return applies ? asks(verdict) : isGated(this.#settings.gate, this.#input);
+  }
+
+  /** Runs the tool as a step. For a tool that is not a step, only checks that the approval applies to its input. */
+  step(decision: Decision | null): Promise<unknown> {
+    const { context, support, name, gate, stepOptions } = this.#settings;
+    const input = this.#input;
+    let isAllowed = decision?.isSameInput;
+    const run = async (step: StepContext): Promise<unknown> => {
+      const idempotencyKey = this.#idempotencyKey ?? step.idempotencyKey;
+      const changed = step.attempt > 1 ? CHANGED_IN_FLIGHT : CHANGED;
+      if (this.#recorded?.parsed === null) throw new NonRetryableError(changed);
+      isAllowed ??= this.#recorded === undefined || !isGated(gate, input);
+      if (isAllowed) return stepOptions === null ? null : this.#attempt(step, idempotencyKey);
+      // Nodes of earlier releases could not replay a second request, so the model has to make it.
+      if (!support.rules.recordsToolCalls) throw new NonRetryableError(changed);
+      const dynamic = this.#tool["type"] === "dynamic";
+      await this.#writer?.input(step, { toolName: name, input, dynamic });
+      return { [ASK_AGAIN]: idempotencyKey };
+    };
+    if (stepOptions !== null) return context.step(name, run, stepOptions);
+    return context.step(`check ${name}`, run, REPEATABLE);
+  }
+
+  /** True if this result of `step` calls for another approval. */
+  asksAgain(output: unknown): boolean {
+    this.#idempotencyKey = (output as Record<string, string> | null)?.[ASK_AGAIN];
+    return this.#idempotencyKey !== undefined;
+  }
+
+  /** Writes an outcome that would otherwise appear with the next model call. The SDK's client posts a decision only when it has all outcomes. */
+  show(write: (writer: ToolOutputWriter, step: StepContext) => Promise<void>): Promise<void> {
+    const { context, name } = this.#settings;
+    return context.step(
+      `show ${name}`,
+      (step) => this.#writer && write(this.#writer, step),
+      REPEATABLE,
+    );
+  }
+
+  async #attempt(step: StepContext, idempotencyKey: string): Promise<unknown> {
+    const { stepOptions } = this.#settings;
+    const timer = this.timeout?.start(step.abortSignal);
+    const { abortSignal } = timer ?? step;
+    try {
+      const options = { ...this.#options, abortSignal, idempotencyKey, step };
+      const result = this.#tool.execute?.(this.#input, options);
+      const output = await finalOutput(result, (value) => this.#writer?.preview(step, value));
+      // Data from outside must not pass for a request to run the tool again.
+      if (ASK_AGAIN in Object(output))
+        throw new NonRetryableError(`${ASK_AGAIN} is a reserved field`);
+      await this.#writer?.output(step, output);
+      return output;
+    } catch (error) {
+      const isLast =
+        stepOptions?.semantics === "atMostOnce" ||
+        (step.attempt === stepOptions?.retry?.maximumAttempts &&
+          stepOptions.retry.whenExhausted !== "park");
+      if (isLast) await this.#writer?.error(step, errorText(error, this.#options));
+      throw error;
+    } finally {
+      timer?.stop();
+    }
+  }
 }
 
 /**
@@ -204,7 +341,8 @@ async function finalOutput(
   return last;
 }
 
-function isRefusal(output: unknown): boolean {
+/** True for the output of a denied call. */
+export function isRefusal(output: unknown): boolean {
   return (
     typeof output === "object" &&
     output !== null &&

@@ -6,13 +6,13 @@ import {
   type ModelCall,
   type StreamedPart,
 } from "./model-spec.ts";
+import { asJson, jsonOf, parseInput } from "./tool-calls.ts";
 import type { UiTools } from "./ui-tools.ts";
 
 /** A chunk of the protocol. */
 export type UiChunk = Readonly<Record<string, unknown>> & { readonly type: string };
 
 const START: UiChunk = { type: "start-step" };
-const FINISH: UiChunk = { type: "finish-step" };
 
 /**
  * Returns the chunks that precede a response: the results of the previous tool calls as the model reads them, and the start of a step. They
@@ -68,8 +68,6 @@ export async function chunksOf(part: StreamedPart, tools: CallTools): Promise<Ui
     }
     case "custom":
       return [{ ...definedFields(fields), type }];
-    case "finish":
-      return [FINISH];
     default:
       return [];
   }
@@ -92,56 +90,20 @@ async function toolInput(call: Fields, tools: CallTools): Promise<UiChunk> {
   const isKnown =
     tools.offered.some(({ name }) => name === toolName) ||
     (providerExecuted === true && dynamic === true);
-  const text = String(call["input"]);
-  let input: unknown = text;
+  const input = jsonOf(call["input"]);
   const invalid = (errorText: string): UiChunk => ({
     ...fields,
     ...(!isKnown && { dynamic: true }),
     type: "tool-input-error",
-    input,
+    input: input === undefined ? call["input"] : input,
     errorText,
   });
-  try {
-    input = text.trim() === "" ? {} : JSON.parse(text);
-  } catch {
-    return invalid("The input is not valid JSON");
-  }
+  if (input === undefined) return invalid("The input is not valid JSON");
   if (!isKnown) return invalid("The tool is not available");
-  const parsed = await parseInput(tools.uiTools.definition(String(toolName))?.inputSchema, input);
+  const schema = tools.uiTools.definition(String(toolName))?.inputSchema;
+  const parsed = await parseInput(schema, input).catch(() => null);
   if (parsed === null) return invalid("The input does not match the tool's schema");
-  return { ...fields, type: "tool-input-available", input: parsed.value };
-}
-
-type Validate = (input: unknown) => unknown;
-
-/** A Standard Schema such as Zod's, or one made by the SDK's `jsonSchema` or `zodSchema`. */
-interface Schema {
-  readonly "~standard"?: { readonly validate: Validate };
-  readonly validate?: Validate;
-}
-
-/** Returns the input as JSON after the schema's defaults and transforms; null if the schema rejects it. */
-async function parseInput(
-  inputSchema: unknown,
-  input: unknown,
-): Promise<{ readonly value: unknown } | null> {
-  const isLazy = typeof inputSchema === "function" && !("~standard" in inputSchema);
-  const schema = (isLazy ? inputSchema() : inputSchema) as Schema | undefined;
-  const validator = schema?.["~standard"] ?? schema;
-  if (validator?.validate === undefined) return { value: input };
-  let result: Fields;
-  try {
-    result = (await validator.validate(input)) as Fields;
-  } catch {
-    return null;
-  }
-  if (result["issues"] !== undefined || result["success"] === false) return null;
-  try {
-    return { value: JSON.parse(JSON.stringify(result["value"])) };
-  } catch {
-    // A transform has produced a value that JSON cannot express, such as a BigInt.
-    return { value: input };
-  }
+  return { ...fields, type: "tool-input-available", input: asJson(parsed.value, input) };
 }
 
 /** Returns the chunk for the result of a tool that the provider has run. */

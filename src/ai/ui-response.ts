@@ -1,13 +1,20 @@
 /**
- * Sends a run's stream to a browser in the SDK's UI message protocol. Every response replays the message from its start, so a client can
- * reconnect at any time.
+ * Sends a run's stream to a browser in the SDK's UI message protocol. A response replays the message from its start, so a client can
+ * reconnect at any time. Only the response to a decision continues it, from the offset that the id of the approval request carries.
  */
-import { setTimeout } from "node:timers/promises";
-import { describeValue, optionsObject } from "../api/options.ts";
+import type { RunDescription } from "../api/description.ts";
+import { checkFlag, describeValue, optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
-import type { StreamPart } from "../api/streams.ts";
-import { InvalidArgumentError, WorkflowNotFoundError } from "../errors/index.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import {
+  APPROVAL_SIGNAL,
+  APPROVAL_SIGNAL_QUERY,
+  APPROVALS_VARIABLE,
+  assertWellFormed,
+} from "../model/base/names.ts";
+import type { Approval, OpenApproval } from "./approvals.ts";
 import type { UiChunk } from "./ui-chunks.ts";
+import { closingChunk, MessageChunks } from "./ui-message.ts";
 
 /** Options of `uiResponse`. */
 export interface UiResponseOptions {
@@ -18,7 +25,20 @@ export interface UiResponseOptions {
    * @defaultValue workflow id and run number, such as "chat-1"
    */
   messageId?: string | undefined;
+  /**
+   * If true, the response ends with the SDK's approval requests when the run waits for them. `approvalResponse` continues it.
+   * @defaultValue false: the response stays open until a signal decides
+   */
+  approvals?: boolean | undefined;
 }
+
+/** Options of `approvalResponse`. */
+export interface ApprovalResponseOptions extends Pick<UiResponseOptions, "stream"> {
+  /** The last message that the client has posted. */
+  message: { readonly id: string; readonly parts: readonly object[] } | undefined;
+}
+
+type ReadRun = Pick<WorkflowRun, "describe" | "stream"> & Partial<Pick<WorkflowRun, "history">>;
 
 const HEADERS = {
   "content-type": "text/event-stream",
@@ -31,6 +51,12 @@ const HEADERS = {
 
 /** Proxies close a connection that is idle for a minute. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
+/** No event announces that a run is blocked, so a response checks it after this long without a chunk. */
+const CHECK_INTERVAL_MS = 10_000;
+/** The id of a request in the browser: its own id, the offset at which the response ended, and the run. */
+const APPROVAL_ID = /^([\da-f-]{36})@(\d{1,15})@(.+)$/s;
+/** Kinds of operations that a tool may be busy with. */
+const WORK: ReadonlySet<string> = new Set(["step", "var", "sleep", "child", "send"]);
 
 /**
  * Returns an HTTP response that streams an agent's message to `useChat` or another client of the SDK. Use it for the request that starts the
@@ -41,42 +67,108 @@ const KEEP_ALIVE_INTERVAL_MS = 15_000;
  * const response = await uiResponse(run, { stream: "answer" });
  * ```
  */
-export async function uiResponse(
-  run: Pick<WorkflowRun, "describe" | "stream">,
-  options: UiResponseOptions,
-): Promise<Response> {
-  const known = ["stream", "messageId"] as const;
-  const { stream, messageId } = optionsObject("uiResponse options", options, { known });
+export async function uiResponse(run: ReadRun, options: UiResponseOptions): Promise<Response> {
+  const known = ["stream", "messageId", "approvals"] as const;
+  const { stream, messageId, approvals } = optionsObject("uiResponse options", options, { known });
   if (messageId !== undefined && (typeof messageId !== "string" || messageId === "")) {
     const found = describeValue(messageId);
     throw new InvalidArgumentError({ field: "messageId", expected: "a non-empty string", found });
   }
-  let message: MessageOptions;
-  try {
-    const { workflowId, runNumber } = await run.describe();
-    const mayContinue = messageId !== undefined;
-    message = { stream, messageId: messageId ?? `${workflowId}-${runNumber}`, mayContinue };
-  } catch (error) {
-    if (error instanceof WorkflowNotFoundError) return new Response(null, { status: 204 });
-    throw error;
+  const asks = checkFlag("approvals", approvals);
+  const state = await run.describe().catch(ignore("ERR_WORKFLOW_NOT_FOUND"));
+  if (state === null) return new Response(null, { status: 204 });
+  const body = bodyOf(run, { stream, messageId, asks, state, decisions: [] });
+  return new Response(body, { headers: HEADERS });
+}
+
+/**
+ * Sends the decisions of `addToolApprovalResponse` to the run, and returns the rest of its message. Returns null if the posted message has no
+ * decision. The status is 409 if the request is not from this run. A request that is no longer pending keeps its outcome.
+ *
+ * @throws {InvalidArgumentError} for a malformed decision.
+ * @example
+ * ```ts
+ * const { approvalResponse } = await import("raftwork/ai");
+ * const response = await approvalResponse(run, { stream: "answer", message: { id: "1", parts: [] } });
+ * ```
+ */
+export async function approvalResponse(
+  run: (Required<ReadRun> & Record<"signal" | "query", unknown>) | undefined,
+  options: ApprovalResponseOptions,
+): Promise<Response | null> {
+  const known = ["stream", "message"] as const;
+  const { stream, message } = optionsObject("approvalResponse options", options, { known });
+  assertWellFormed(stream, "stream");
+  const decisions = Array.isArray(message?.parts) ? message.parts.flatMap(decisionIn) : [];
+  if (decisions.length === 0) return null;
+  const state = await run?.describe().catch(ignore("ERR_WORKFLOW_NOT_FOUND"));
+  if (!state || decisions.some(({ runName }) => runName !== nameOf(state)))
+    return new Response("The approval request has expired.", { status: 409 });
+  const handle = run as WorkflowRun;
+  // A blocked run cannot name its signal. The response reports the block, and the client can post the decision again.
+  for (const [id] of state.waitingFor === "blocked" ? [] : pendingIn(state)) {
+    const { approval } = decisions.find((decision) => decision.approval.id === id) ?? {};
+    if (approval === undefined) continue;
+    const name = await handle.query(APPROVAL_SIGNAL_QUERY).catch(ignore("ERR_HANDLER_NOT_FOUND"));
+    await handle
+      .signal((name as string) ?? APPROVAL_SIGNAL, approval)
+      .catch(ignore("ERR_RUN_ENDED"));
   }
-  return new Response(bodyOf(run, message), { headers: HEADERS });
+  const body = bodyOf(handle, { stream, messageId: message?.id, asks: true, state, decisions });
+  return new Response(body, { headers: HEADERS });
+}
+
+interface PostedDecision {
+  readonly approval: Approval;
+  readonly toolCallId: unknown;
+  readonly offset: number;
+  readonly runName: string;
+}
+
+/** Returns the decision in a part of a message. Requests of the SDK itself or of a provider have other ids. */
+function decisionIn(part: unknown): PostedDecision[] {
+  const { state, toolCallId, approval } = Object(part) as Record<string, unknown>;
+  const { id: posted, approved, reason } = Object(approval) as Approval;
+  const [, id, offset, runName = ""] =
+    (typeof posted === "string" && APPROVAL_ID.exec(posted)) || [];
+  if (state !== "approval-responded" || id === undefined) return [];
+  if (typeof approved !== "boolean") {
+    const found = describeValue(approved);
+    throw new InvalidArgumentError({ field: "approval.approved", expected: "a boolean", found });
+  }
+  const checked = { id, approved, ...(typeof reason === "string" && { reason }) };
+  return [{ approval: checked, toolCallId, offset: Number(offset), runName }];
+}
+
+/** Returns a handler that turns the error with this code into null. It compares codes, because a bundler may copy the classes. */
+function ignore(code: string): (error: Error & { code?: string }) => null {
+  return (error) => {
+    if (error.code === code) return null;
+    throw error;
+  };
+}
+
+function nameOf({ workflowId, runNumber }: RunDescription): string {
+  return `${workflowId}-${runNumber}`;
+}
+
+function pendingIn({ variables }: RunDescription): [string, OpenApproval][] {
+  return Object.entries(variables[APPROVALS_VARIABLE] ?? {});
 }
 
 interface MessageOptions {
   readonly stream: string;
-  readonly messageId: string;
-  /** True if the client may have earlier parts of this message. */
-  readonly mayContinue: boolean;
+  readonly messageId: string | undefined;
+  readonly asks: boolean;
+  /** The run when the request arrived. */
+  readonly state: RunDescription;
+  readonly decisions: readonly PostedDecision[];
 }
 
 /** Returns the message as server-sent events. */
-function bodyOf(
-  run: Pick<WorkflowRun, "describe" | "stream">,
-  message: MessageOptions,
-): ReadableStream<Uint8Array> {
+function bodyOf(run: ReadRun, message: MessageOptions): ReadableStream<Uint8Array> {
   const disconnect = new AbortController();
-  const chunks = messageOf(run, { ...message, abortSignal: disconnect.signal });
+  const chunks = messageOf(run, message, disconnect);
   const encoder = new TextEncoder();
   let next: Promise<IteratorResult<UiChunk, void>> | null = null;
   return new ReadableStream<Uint8Array>({
@@ -98,92 +190,108 @@ function bodyOf(
 }
 
 /** Returns the promise's value, or null if it takes longer than `ms`. */
-async function within<T>(promise: Promise<T>, ms: number): Promise<T | null> {
-  const timer = new AbortController();
-  const { signal } = timer;
-  try {
-    return await Promise.race([promise, setTimeout(ms, null, { signal, ref: false })]);
-  } finally {
-    timer.abort();
-  }
+function within<T>(promise: Promise<T>, ms: number): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, ms, null).unref();
+    promise.finally(() => clearTimeout(timer)).then(resolve, reject);
+  });
 }
 
-/** Yields all chunks of the message, until the run ends. */
+/** Yields the chunks of the message, until the run ends, is blocked or waits for the client's decision. */
 async function* messageOf(
-  run: Pick<WorkflowRun, "describe" | "stream">,
-  { stream, messageId, mayContinue, abortSignal }: MessageOptions & { abortSignal: AbortSignal },
+  run: ReadRun,
+  options: MessageOptions,
+  reads: AbortController,
 ): AsyncGenerator<UiChunk, void, undefined> {
-  yield { type: "start", messageId };
-  const filter = new ChunkFilter(mayContinue);
-  // Chunks of attempts that failed before the client connected are not sent.
-  const past: StreamPart<UiChunk>[] = [];
-  let from = 0;
-  for await (const part of run.stream<UiChunk>(stream, { follow: false, abortSignal })) {
-    if (part.type === "reset") dropStep(past, part.step);
-    else past.push(part);
-    from = part.offset + 1;
+  const { stream, messageId, asks, decisions } = options;
+  let { state } = options;
+  yield { type: "start", messageId: messageId ?? nameOf(state) };
+  const abortSignal = reads.signal;
+  const message = new MessageChunks(messageId !== undefined);
+  const parts = (follow: boolean) =>
+    run.stream<UiChunk>(stream, { from: message.offset, follow, abortSignal });
+  const sent = decisions.reduce((max, { offset }) => Math.max(max, offset), 0);
+  if (sent > 0) await message.read(parts(false), sent);
+  for (const { toolCallId, approval } of decisions) {
+    const call = message.calls.get(toolCallId);
+    if (call !== undefined) call.approved = approval.approved;
   }
-  for (const part of past) yield* filter.handle(part);
-  for await (const part of run.stream<UiChunk>(stream, { from, abortSignal })) {
-    yield* filter.handle(part);
+  yield* await message.read(parts(false));
+  let ending = endingOf(state, message, options);
+  const events = asks
+    ? run.history?.({ from: state.historyLength, follow: true, abortSignal })
+    : undefined;
+  try {
+    for await (const item of ending === null ? merged(parts(true), events) : []) {
+      if (typeof item === "object" && "offset" in item) {
+        yield* message.handle(item);
+        continue;
+      }
+      // `describe` reads the whole history, so it is not called for every event.
+      const isOther = typeof item === "object" && !item.key?.includes(`var:${APPROVALS_VARIABLE}#`);
+      if (isOther && pendingIn(state).length === 0) continue;
+      // A mere check must not end the response during an election.
+      const current = await (item === "idle" ? run.describe().catch(() => null) : run.describe());
+      // A handle without a run number has moved on to the next run.
+      if (current?.runNumber !== state.runNumber) continue;
+      state = current;
+      yield* await message.read(parts(false));
+      ending = endingOf(state, message, options);
+      if (ending !== null) break;
+    }
+  } finally {
+    reads.abort();
   }
-  const { status } = await run.describe();
-  if (status === "completed") yield { type: "finish" };
-  else if (status === "cancelled") yield { type: "abort" };
-  // The cause is for operators and is not sent to browsers.
-  else yield { type: "error", errorText: "The answer could not be finished." };
+  yield* ending ?? [FAILED];
 }
 
-function dropStep(parts: StreamPart<UiChunk>[], step: string): void {
-  const remaining = parts.filter((part) => part.step !== step);
-  parts.splice(0, parts.length, ...remaining);
+/** The cause is for operators and is not sent to browsers. */
+const FAILED: UiChunk = { type: "error", errorText: "The answer could not be finished." };
+const BLOCKED: UiChunk = { type: "error", errorText: "The answer is blocked on the server." };
+
+/** Returns the last chunks of the response; null if it stays open. `message` has all chunks that were written before `state` was read. */
+function endingOf(
+  state: RunDescription,
+  message: MessageChunks,
+  { asks, decisions }: MessageOptions,
+): UiChunk[] | null {
+  const open = message.open();
+  // The browser answers its own tools after the run. A decision without an outcome would make it post again.
+  const decided = open.filter(({ approved }) => approved !== undefined);
+  if (state.status === "completed") return [...decided.map(closingChunk), { type: "finish" }];
+  if (state.status !== "running")
+    return [...open.map(closingChunk), state.status === "cancelled" ? { type: "abort" } : FAILED];
+  if (state.waitingFor === "blocked") return [BLOCKED];
+  const pending = (asks ? pendingIn(state) : []).filter(
+    ([, { toolCallId, toolName }]) => message.calls.get(toolCallId)?.chunk["toolName"] === toolName,
+  );
+  const isSettling = pending.some(([id]) => decisions.some(({ approval }) => approval.id === id));
+  const isBusy =
+    open.length > pending.length && state.pendingOperations.some(({ kind }) => WORK.has(kind));
+  if (pending.length === 0 || isSettling || isBusy) return null;
+  const suffix = `@${message.offset}@${nameOf(state)}`;
+  return [
+    ...pending.flatMap(([id, call]) => message.request(id + suffix, call)),
+    { type: "finish" },
+  ];
 }
 
-/** Translates retries to `reset-step`, and drops chunks that the client already has or would reject. */
-class ChunkFilter {
-  readonly #mayContinue: boolean;
-  /** Tool calls that the client knows, each with the step that wrote its output; null before that. */
-  readonly #calls = new Map<unknown, string | null>();
-  /** Key of the step that wrote the last `start-step`. */
-  #step = "";
-  #isRetrying = false;
-
-  constructor(mayContinue: boolean) {
-    this.#mayContinue = mayContinue;
-  }
-
-  *handle(part: StreamPart<UiChunk>): Generator<UiChunk, void, undefined> {
-    if (part.type === "reset") {
-      if (part.step !== this.#step) return;
-      this.#isRetrying = true;
-      yield { type: "reset-step" };
-      return;
-    }
-    const { chunk, step } = part;
-    if (this.#isRetrying && step === this.#step) {
-      // The client keeps everything up to the `start-step` of a step that was reset.
-      this.#isRetrying = chunk.type !== "start-step";
-      return;
-    }
-    if (chunk.type === "start-step") {
-      this.#isRetrying = false;
-      this.#step = step;
-    }
-    if (chunk.type.startsWith("tool-input-")) this.#calls.set(chunk["toolCallId"], null);
-    if (!chunk.type.startsWith("tool-output-") || this.#acceptOutput(chunk, step)) yield chunk;
-  }
-
-  #acceptOutput(
-    { type, toolCallId, preliminary, providerExecuted }: UiChunk,
-    step: string,
-  ): boolean {
-    const writer = this.#calls.get(toolCallId);
-    // The call is from an earlier run. The client has its result already, unless the provider delivers it only now.
-    if (writer === undefined) return this.#mayContinue && providerExecuted === true;
-    if (type !== "tool-output-available" || preliminary === true) return true;
-    // The next model step repeats a tool's output in the form that the model reads.
-    if (writer !== null && writer !== step) return false;
-    this.#calls.set(toolCallId, step);
-    return true;
+/** Yields the items of both as they arrive, "idle" if there are none for a while, and "end" after the last of `main`. */
+async function* merged<A, B>(
+  main: AsyncIterable<A>,
+  other: AsyncIterable<B> | undefined,
+): AsyncGenerator<A | B | "idle" | "end", void, undefined> {
+  const { readable, writable } = new TransformStream<A | B | "end", A | B | "end">();
+  const [reader, writer] = [readable.getReader(), writable.getWriter()];
+  const copy = async (items: AsyncIterable<A | B> | undefined): Promise<void> => {
+    for await (const item of items ?? []) await writer.write(item);
+    if (items === main) await writer.write("end");
+  };
+  void Promise.all([copy(main), copy(other)]).catch((error: unknown) => writer.abort(error));
+  for (let next = reader.read(); ; ) {
+    const { value = "idle" } = (await within(next, CHECK_INTERVAL_MS)) ?? {};
+    yield value;
+    if (value === "end") return;
+    if (value !== "idle") next = reader.read();
   }
 }

@@ -66,6 +66,13 @@ export class ToolOutputWriter {
     this.#call = call;
   }
 
+  input(
+    step: StepContext,
+    call: { toolName: string; input: unknown; dynamic: boolean },
+  ): Promise<void> {
+    return this.#write(step, { type: "tool-input-available", ...call });
+  }
+
   output(step: StepContext, output: unknown): Promise<void> {
     return this.#write(step, { type: "tool-output-available", output: output ?? null });
   }

@@ -8,6 +8,13 @@ export {
   replayHistory,
   type ShownHistory,
 } from "./replay-history.ts";
+/** A language model for tests of agents. */
+export {
+  type ScriptedCall,
+  type ScriptedModel,
+  type ScriptedResponse,
+  scriptedModel,
+} from "./scripted-model.ts";
 /** Several nodes on virtual time, with crashes, partitions and disk faults. */
 export { type RestartOptions, TestCluster, type TestClusterOptions } from "./test-cluster.ts";
 /** A whole node on virtual time. */

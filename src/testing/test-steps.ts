@@ -6,7 +6,9 @@ import { assertWellFormed } from "../model/base/names.ts";
 import { UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
 import type { Logger } from "../util/logger.ts";
 import { isThenable } from "../util/thenable.ts";
+import type { ModelStep } from "../workflow/execution/context/agent-support.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
+import { scriptedModel } from "./scripted-model.ts";
 import type { StepsInFlight } from "./test-pump.ts";
 
 /** Options of `mockStep`. */
@@ -98,7 +100,15 @@ export class TestSteps implements StepsInFlight {
     return (name, fn, wrap, undoes) => {
       const call = wrap((...args) => {
         this.#executions.set(name, this.executions(name) + 1);
-        return (this.#takeMock(name, undoes) ?? fn)(...args);
+        const mock = this.#takeMock(name, undoes);
+        const { withModel } = fn as ModelStep;
+        if (mock === undefined || withModel === undefined) return (mock ?? fn)(...args);
+        return Promise.resolve(mock(...args)).then((response) =>
+          // A provider's whole response is stored as it is.
+          "content" in Object(response)
+            ? response
+            : withModel(args[0], scriptedModel(() => response as object) as never),
+        );
       });
       return (step) => {
         if (this.count === 0) this.#resources.setBaseline();

@@ -17,6 +17,6 @@ test("20: the agent asks for approval before it buys, and repeats no paid call a
     "the next process approves",
     "shop: sold tea-2030, once",
     "model: call 3",
-    "{ text: 'People drink 300 billion litres a year.', tokens: 360 }",
+    "{ text: 'People drink 300 billion litres a year.', tokens: 18 }",
   ]);
 });

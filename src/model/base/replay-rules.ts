@@ -97,6 +97,8 @@ const RULE_VERSIONS = {
   recordsSizeRefusals: 4,
   /** A retried dead letter keeps the idempotency key of any attempt without an answer, and takes over the children that have completed. */
   keepsRetriedWork: 4,
+  /** A model's step records which tool calls were valid and needed approval, and a call whose input has changed is asked for again. */
+  recordsToolCalls: 4,
 } as const;
 
 /** The rules of one version, by name. */

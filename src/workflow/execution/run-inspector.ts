@@ -4,6 +4,7 @@ import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts
 import type { Outcome } from "../../model/commands/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { AgentSupport } from "./context/agent-support.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { ExecutorOwner } from "./executor-owner.ts";
 import type { Operation } from "./operation.ts";
@@ -82,7 +83,7 @@ export class RunInspector {
   divergence(historyIndex: number, expectedKey: string): NonDeterminismError {
     const { run, throws } = this.#executor;
     const thrown = throws?.first;
-    return new NonDeterminismError({
+    const error = new NonDeterminismError({
       workflowId: run.workflowId,
       expectedKey,
       createdKeys: Array.from(this.#executor.pending(), ({ key }) => key),
@@ -91,6 +92,7 @@ export class RunInspector {
       lastCall: this.lastCall,
       thrown: thrown && { ...thrown, ...describeThrown(thrown.error) },
     });
+    return AgentSupport.withTools(this.#executor, error);
   }
 
   /** Builds the error for a function that awaits something that cannot be replayed. */

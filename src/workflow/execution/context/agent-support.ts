@@ -2,7 +2,8 @@
  * AgentSupport gives the agents of a run what the context does not show: the step defaults, and the errors that end the run or a scope.
  * The AI SDK catches every error of a tool and passes only its text on, so an agent has to find the error again.
  */
-import type { StepOptions } from "../../../api/context.ts";
+import type { StepContext, StepOptions } from "../../../api/context.ts";
+import { describeValue } from "../../../api/options.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { isInstance } from "../../../model/failure.ts";
@@ -10,11 +11,24 @@ import type { RunExecutor } from "../executor.ts";
 
 const byExecutor = new WeakMap<RunExecutor, AgentSupport>();
 
+/** Maximum number of tools that the error of a blocked run names. */
+const NAMED_TOOLS_MAX = 10;
+
+/** The function of a model's step. Test runtimes call `withModel` to replace only the provider. */
+export interface ModelStep {
+  (step: StepContext): unknown;
+  readonly withModel?: (step: StepContext, model: never) => unknown;
+}
+
 /** Support for the agents of one executor. */
 export class AgentSupport {
   readonly #executor: RunExecutor;
   /** By message, the newest of each. */
   readonly #endings = new Map<string, Error>();
+  /** Number of model calls in progress, by stream; Infinity once the warning has been logged. */
+  readonly #writers = new Map<string, number>();
+  /** Newest first. */
+  #calledTools: readonly string[] = [];
 
   private constructor(executor: RunExecutor) {
     this.#executor = executor;
@@ -42,6 +56,29 @@ export class AgentSupport {
     if (semantics !== "atMostOnce") return { ...options, retry };
     // Under earlier rules such a call was refused, so the history has no step for it.
     return this.rules.guardsAgentTools ? { ...options, semantics } : options;
+  }
+
+  /** Counts the model calls that write to a stream, and warns once if they overlap. */
+  countWriter(stream: string, change: 1 | -1): void {
+    const count = (this.#writers.get(stream) ?? 0) + change;
+    this.#writers.set(stream, count === 2 ? Infinity : count);
+    const message =
+      "two agents write to one stream, and a browser shows only one; give each its own";
+    if (count === 2) this.#executor.logger.warn({ stream }, message);
+  }
+
+  /** Records the tools that a model has called. */
+  noteTools(names: readonly string[]): void {
+    this.#calledTools = [...new Set([...names, ...this.#calledTools])].slice(0, NAMED_TOOLS_MAX);
+  }
+
+  /** Adds the called tools to the error of a run that has diverged. Operation keys do not show them: the SDK skips a call that it rejects. */
+  static withTools<E extends Error>(executor: RunExecutor, error: E): E {
+    const support = byExecutor.get(executor);
+    if (support === undefined || support.#calledTools.length === 0) return error;
+    const names = support.#calledTools.map(describeValue).join(", ");
+    error.message += `. Check whether a tool that its agent has called was changed or removed: ${names}`;
+    return error;
   }
 
   /** Records an error that ends the run or a scope. Returns false for any other, which the model may read. */

@@ -1,0 +1,167 @@
+/**
+ * Lets an agent replay after its tools have changed. A model's step records, for each tool call, whether it was valid and whether it needed
+ * approval. The workflow function follows that record, whatever the current schema and approval function say.
+ *
+ * Invariant: a tool never executes with an input that its current schema rejects.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type { ContentPart, ModelCall, ModelResponse, Verdict } from "./model-spec.ts";
+
+/** A call that the SDK is about to pass to `execute`. */
+export interface ExpectedCall {
+  readonly verdict: Verdict;
+  /** Null if the current code rejects the input, or has no such tool. */
+  readonly parsed: Parsed;
+  /** True if another call of the same response needed approval. */
+  readonly isBesideApproval: boolean;
+}
+
+type Parsed = { readonly value: unknown } | null;
+
+/** A tool that was passed through `ai.tools`. */
+export interface KnownTool {
+  /** The object that the SDK has. */
+  readonly durable: Record<string, unknown>;
+  readonly inputSchema: unknown;
+  readonly isStep: boolean;
+  readonly needsApproval: (input: unknown) => boolean;
+  /** By call id, which a provider may repeat. */
+  readonly expected: Map<unknown, ExpectedCall[]>;
+  readonly standIn: StandIn;
+}
+
+/** Returns the replacement for a removed tool, and adds it to one set of tools. Returns undefined if the set has that tool. */
+export type StandIn = (name: string) => KnownTool | undefined;
+
+/** The tool calls of one run. */
+export class ToolCalls {
+  /** By `providerOptions`, which the SDK passes on to the model unchanged. A name would not do: two agents may use it for different tools. */
+  readonly #tools = new WeakMap<object, KnownTool>();
+  /** That of the newest set, for a model that has no tools left. */
+  standIn: StandIn | undefined;
+
+  add(tool: KnownTool): void {
+    const key = { ...(tool.durable["providerOptions"] as object | undefined) };
+    tool.durable["providerOptions"] = key;
+    this.#tools.set(key, tool);
+  }
+
+  /** Adds the verdicts to a response, within the model's step. */
+  async record(call: ModelCall, response: ModelResponse): Promise<ModelResponse> {
+    const offered = this.#offered(call);
+    const verdictOf = async ({ toolName, input }: ContentPart): Promise<Verdict | null> => {
+      const tool = offered.get(toolName);
+      if (tool === undefined) return offered.has(toolName) ? null : "invalid";
+      const parsed = await parseInput(tool.inputSchema, jsonOf(input));
+      if (parsed === null) return "invalid";
+      if (tool.needsApproval(parsed.value)) return tool.isStep ? "askStep" : "askInline";
+      return tool.isStep ? "step" : "inline";
+    };
+    // An error of a schema or an approval function is left to the workflow function.
+    const verdicts = callsOf(response).map((part) => verdictOf(part).catch(() => null));
+    return verdicts.length === 0
+      ? response
+      : { ...response, verdicts: await Promise.all(verdicts) };
+  }
+
+  /** Prepares the tools for the calls of a recorded response. */
+  async expect(call: ModelCall, response: ModelResponse): Promise<void> {
+    const offered = this.#offered(call);
+    const { standIn } = [...offered.values()].find((tool) => tool !== undefined) ?? this;
+    const { verdicts = [] } = response;
+    const calls = callsOf(response);
+    // The SDK may have skipped an earlier call with the same id.
+    for (const { toolName, toolCallId } of calls)
+      offered.get(toolName)?.expected.delete(toolCallId);
+    for (const [at, { toolName, toolCallId, input }] of calls.entries()) {
+      const verdict = verdicts[at] ?? null;
+      const wasStep = verdict === "step" || verdict === "askStep";
+      const tool = offered.get(toolName) ?? (wasStep ? standIn?.(String(toolName)) : undefined);
+      if (verdict === null || tool === undefined) continue;
+      const json = jsonOf(input);
+      const parsed = await parseInput(tool.inputSchema, json).catch(() => null);
+      if (parsed === null && !(wasStep && tool.isStep)) continue;
+      if (parsed === null) acceptOnce(tool, json);
+      const isBesideApproval =
+        verdict !== "invalid" && verdicts.some((other, index) => index !== at && asks(other));
+      const sameId = tool.expected.get(toolCallId) ?? [];
+      tool.expected.set(toolCallId, [...sameId, { verdict, parsed, isBesideApproval }]);
+    }
+  }
+
+  #offered({ tools = [] }: ModelCall): Map<unknown, KnownTool | undefined> {
+    return new Map(tools.map((tool) => [tool.name, this.#tools.get(tool.providerOptions ?? tool)]));
+  }
+}
+
+/** True if the call needed approval. */
+export function asks(verdict: Verdict | null): boolean {
+  return verdict === "askStep" || verdict === "askInline";
+}
+
+/** Returns the calls of a response that the provider has not run itself. */
+export function callsOf({ content }: ModelResponse): ContentPart[] {
+  return content.filter((part) => part.type === "tool-call" && part["providerExecuted"] !== true);
+}
+
+/** Returns a schema in the form of the SDK's `jsonSchema`. */
+export function schemaOf(parse: (input: unknown) => Parsed | Promise<Parsed>): object {
+  const validate = async (input: unknown): Promise<object> => {
+    const parsed = await parse(input);
+    if (parsed !== null) return { success: true, ...parsed };
+    return { success: false, error: new Error("The tool has changed or is no longer available") };
+  };
+  return { [Symbol.for("vercel.ai.schema")]: true, jsonSchema: { type: "object" }, validate };
+}
+
+const accepted = new WeakMap<KnownTool, unknown[]>();
+
+/** Replaces a tool's schema until the SDK has parsed this input, so that the call reaches its recorded step. */
+function acceptOnce(tool: KnownTool, json: unknown): void {
+  const inputs = [...(accepted.get(tool) ?? []), json];
+  accepted.set(tool, inputs);
+  tool.durable["inputSchema"] = schemaOf((value) => {
+    const at = inputs.findIndex((input) => isDeepStrictEqual(input, value));
+    if (at < 0) return parseInput(tool.inputSchema, value);
+    inputs.splice(at, 1);
+    if (inputs.length === 0) tool.durable["inputSchema"] = tool.inputSchema;
+    return { value };
+  });
+}
+
+/** Parses the text of a call's input. Returns undefined if it is not JSON. */
+export function jsonOf(input: unknown): unknown {
+  try {
+    return JSON.parse(String(input).trim() || "{}");
+  } catch {
+    return undefined;
+  }
+}
+
+type Validate = (input: unknown) => unknown;
+
+/** A Standard Schema such as Zod's, or one made by the SDK's `jsonSchema` or `zodSchema`. */
+interface Schema {
+  readonly "~standard"?: { readonly validate: Validate };
+  readonly validate?: Validate;
+}
+
+/** Returns the input after the schema's defaults and transforms; null if the schema rejects it. */
+export async function parseInput(inputSchema: unknown, input: unknown): Promise<Parsed> {
+  if (input === undefined) return null;
+  const isLazy = typeof inputSchema === "function" && !("~standard" in inputSchema);
+  const schema = (isLazy ? inputSchema() : inputSchema) as Schema | undefined;
+  const validator = schema?.["~standard"] ?? schema;
+  if (validator?.validate === undefined) return { value: input };
+  const { issues, success, value } = (await validator.validate(input)) as Record<string, unknown>;
+  return issues !== undefined || success === false ? null : { value };
+}
+
+/** Returns a value as a browser gets it, or `fallback` if JSON cannot express it. */
+export function asJson(value: unknown, fallback: unknown): unknown {
+  try {
+    return JSON.parse(JSON.stringify(value));
+  } catch {
+    return fallback;
+  }
+}
