@@ -153,7 +153,9 @@ function nameOf({ workflowId, runNumber }: RunDescription): string {
 }
 
 function pendingIn({ variables }: RunDescription): [string, OpenApproval][] {
-  return Object.entries(variables[APPROVALS_VARIABLE] ?? {});
+  // A workflow may have a variable of its own by this name.
+  const entries = Object.entries(variables[APPROVALS_VARIABLE] ?? {}) as [string, OpenApproval][];
+  return entries.filter(([, call]) => "toolName" in Object(call));
 }
 
 interface MessageOptions {
