@@ -98,7 +98,7 @@ describe.each(seeds(1, 20))("no key is above its concurrency (SEED=%d)", (seed) 
   test.each(Object.entries(FAULTS))("when %s", async (_, fault) => {
     const world = await open({ seed, execution: { maxResidentRuns: seed % 2 ? 4 : 1000 } });
     const { cluster } = world;
-    const keys = [..."abcdefghijkl"];
+    const keys = "abcdefghijkl".split("");
     for (const [at, queueKey] of [...keys, ...keys].entries()) {
       const kind = { failsOnce: at % 5 === 0, inSaga: at % 7 === 0, retry: { initialInterval: 5 } };
       await world.start({ queueKey, count: 2, ms: 650 - 7 * at, ...kind });
@@ -110,6 +110,20 @@ describe.each(seeds(1, 20))("no key is above its concurrency (SEED=%d)", (seed) 
     expect(keys.map(world.most)).toEqual(keys.map(() => 2));
     expect(new Set(world.calls.map(({ nodeId }) => nodeId)).size).toBeGreaterThan(1);
   });
+});
+
+test("a new leader counts the running steps of a paused run that has got a signal", async () => {
+  const world = await open();
+  const { cluster } = world;
+  const run = await world.start({ queueKey: "a", count: 2, ms: 4000, runOn: "others" });
+  await world.start({ queueKey: "a" });
+  await cluster.until(() => world.calls.length === 2);
+  await cluster.wait(run.pause());
+  await cluster.wait(run.signal("note"));
+  world.kill(await cluster.waitForLeader());
+  await cluster.until(() => world.calls.length === 3);
+  await cluster.wait(world.node().getRun(run.workflowId).resume());
+  expect([await world.ends(), world.calls.length, world.most("a")]).toEqual([["fulfilled"], 3, 2]);
 });
 
 describe("the rate of a key", () => {

@@ -29,6 +29,7 @@ import { invariant, unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
+import { longRunningAttempt } from "../attempt/step-retries.ts";
 import type { StepCalls } from "../attempt/step-run.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { TurnWork } from "../execution/executor-owner.ts";
@@ -418,15 +419,17 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   /**
    * A run with events after its pause cannot catch up. Its steps get their tasks anyway, which mark them as not started: once the run is
-   * suspended, only the log could tell.
+   * suspended, only the log could tell. A step that is running on a worker gets its task too, so that its queues count it.
    */
   #markPausedSteps(slot: RunSlot, executor: RunExecutor): void {
     if (slot.progress.state !== "catchingUp" || executor.hasUnrecordedPatch) return;
     for (const operation of executor.pending()) {
       const { key, work, stoppedBy } = operation;
-      if (work.type !== "step" || stoppedBy !== null || slot.run.pending(key) !== undefined)
-        continue;
-      if (slot.tasks.has(key) || hasStarted({ slot, operation }, undefined) !== "no") continue;
+      if (work.type !== "step" || slot.tasks.has(key)) continue;
+      const known = slot.run.pending(key);
+      if (longRunningAttempt(known) !== null) this.#task(slot, operation, executor);
+      if (stoppedBy !== null || known !== undefined) continue;
+      if (hasStarted({ slot, operation }, undefined) !== "no") continue;
       const outcome = executor.findAhead(({ command }) => "key" in command && command.key === key);
       if (outcome === undefined) this.#task(slot, operation, executor);
     }

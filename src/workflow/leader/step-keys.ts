@@ -19,7 +19,7 @@ type StepKeysOptions = Pick<DispatcherOptions, "log" | "proposals" | "queues" | 
 /** The keys of all step queues in one term. Times are monotonic, in ms. */
 export class StepKeys {
   /** Keys that are at their rate, by the time at which they have capacity again. */
-  readonly due: MinHeap<string> = new MinHeap();
+  readonly #due = new MinHeap<string>();
   readonly #options: StepKeysOptions;
   readonly #term: number;
   readonly #counts = new StepQueues();
@@ -40,16 +40,26 @@ export class StepKeys {
     }
   }
 
+  /** The time at which `takeDue` has the next key; Infinity if no key waits for its rate. */
+  get dueAt(): number {
+    return this.#due.lowest ?? Infinity;
+  }
+
+  /** Yields the keys whose rates allow a start again. */
+  *takeDue(): Iterable<string> {
+    while (this.dueAt <= this.#options.scheduler.now()) yield this.#due.take() as string;
+  }
+
   hasCapacity(step: StepPlacement): boolean {
     return this.#counts.hasCapacity(limitsOf(step), this.#options.scheduler.now());
   }
 
-  /** Returns true if the step's key is at a limit. If that is a rate, adds the key to `due`. */
+  /** Returns true if the step's key is at a limit. If that is a rate, `takeDue` yields the key later. */
   mustWait(step: StepPlacement): boolean {
     const [limits, now] = [limitsOf(step), this.#options.scheduler.now()];
     if (this.#counts.hasCapacity(limits, now)) return false;
     const nextAt = this.#counts.nextAt(limits);
-    if (nextAt > now) this.due.add(nextAt, step.queueKey);
+    if (nextAt > now) this.#due.add(nextAt, step.queueKey);
     return true;
   }
 

@@ -493,16 +493,14 @@ export class Workers {
     const isPaused = ({ task }: StepPlacement): boolean =>
       task.slot.isPaused && task.isStartRecorded !== true;
     const offer = (one: StepPlacement): Offer => (isPaused(one) ? "assigned" : this.#offer(one));
-    const due = this.#keys?.due;
-    while (due?.lowest !== undefined && due.lowest <= this.#options.scheduler.now())
-      this.#queued.release(due.take() as string);
+    for (const key of this.#keys?.takeDue() ?? []) this.#queued.release(key);
     for (const placement of this.#queued.dequeue(offer)) {
       this.#stopWaiting(placement);
       this.#options.inTurn(placement.task.slot, () => {
         placement.task.start();
       });
     }
-    if (due?.lowest !== undefined) this.#assignAt(due.lowest);
+    if (!this.#queued.isEmpty) this.#assignAt(this.#keys?.dueAt ?? Infinity);
   }
 
   /** Polls the workers and checks the waiting steps. */

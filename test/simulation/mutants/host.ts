@@ -299,7 +299,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       {
         file: "src/workflow/leader/workers.ts",
         original: `    if (worker?.replicaId !== replicaId) return false;
-    this.#sit(placement, worker);`,
+    this.#sit(placement, worker, true);`,
         replacement: `    if (worker?.replicaId !== replicaId) return false;
     this.#sit(Object.assign(placement, { queues: [] }), worker);`,
         scenario: "a queue takes no more steps when its leader dies",
