@@ -114,6 +114,7 @@ describe.each(SDKS)("$name", (sdk) => {
         await (action === "terminate" ? run().terminate() : stop());
         await (action === "a decision after stop" ? page.decide(true) : page.resumeStream());
         expect(textOf(page.lastMessage)).toBe(CLOSED);
+        expect((await run().describe()).variables).toEqual({ approvals: {} });
       }
       await page.sendMessage({ text: "hello" });
       expect([page.screen, paid]).toEqual(["Hello there.", []]);
@@ -352,4 +353,13 @@ test("an open response reports a run that becomes blocked, and outlasts a check 
   const text = (await uiResponse({ describe: describeRun, stream: silent }, { stream })).text();
   await vi.advanceTimersByTimeAsync(30_000);
   expect(await text).toMatch(/keep-alive.*blocked on the server/s);
+});
+
+test("an ended run keeps its own variable named approvals", async () => {
+  const approvals = { legal: { by: "mail" } };
+  const { page, run } = await openChat(sdk, (_ai, _generate, ctx) =>
+    ctx.replicatedVar("approvals", approvals),
+  );
+  await page.sendMessage({ text: "?" });
+  expect(await run().describe()).toMatchObject({ status: "completed", variables: { approvals } });
 });

@@ -26,7 +26,7 @@ import { debtOf } from "../../machine/owed.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import { SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
+import { APPROVALS_VARIABLE, SCHEDULE_RUN_PREFIX } from "../../model/base/names.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import { joinedStart } from "../../model/commands/call-commands.ts";
 import type { RunStart, ValueOutcome } from "../../model/commands/command.ts";
@@ -281,7 +281,7 @@ export class RunReader {
       },
       blockedBy: blockingError === null ? null : `${blockingError.name}: ${blockingError.message}`,
       queue: queueEntryOf(applyLoop.machine.activeRun(workflowId), runNumber)?.queue ?? null,
-      variables: new Map([...variables].map(([name, parts]) => [name, joinedPayload(parts, name)])),
+      variables: shownVariables(variables, isRunning),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, lastStart?.attributes ?? null),
       memo: initial?.memo ?? null,
@@ -733,4 +733,20 @@ export function runningRows(
   }
   keys.sort((one, other) => compareUtf8(other, one));
   return keys.slice(0, limit).map((key) => ({ key, value: NO_VALUE }));
+}
+
+/** Joins the parts of each variable. A cancelled or terminated agent cannot withdraw its approval requests, so they are left out here. */
+function shownVariables(
+  variables: ReadonlyMap<string, VariablePart[]>,
+  isRunning: boolean,
+): Map<string, Uint8Array> {
+  const shown = new Map([...variables].map(([name, parts]) => [name, joinedPayload(parts, name)]));
+  const field = APPROVALS_VARIABLE;
+  const payload = isRunning ? undefined : shown.get(field);
+  // Another workflow may have a variable of this name. An agent's has tool calls by UUID.
+  const [id = "", call] =
+    Object.entries((payload && decodeWithoutTypes(payload, field)) ?? {})[0] ?? [];
+  if (id.length === 36 && "toolCallId" in Object(call))
+    shown.set(field, encodePayload({}, { field, limitBytes: Infinity }));
+  return shown;
 }
