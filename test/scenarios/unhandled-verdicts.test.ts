@@ -80,6 +80,64 @@ test.each([
   },
 );
 
+test.each([
+  ["cancel", "has a key"],
+  ["terminate", "has a key"],
+  ["cancel", "is atMostOnce"],
+  ["terminate", "is atMostOnce"],
+] as const)(
+  "a signal is credited once if %s overtakes the start of a step that %s",
+  async (end, kind) => {
+    const credited: unknown[] = [];
+    const keyed = { queue: defineQueue({ name: "bank", concurrency: 1 }), queueKey: "ada" };
+    const options = kind === "has a key" ? keyed : { semantics: "atMostOnce" };
+    await using runtime = await TestRuntime.open({ workflows: [crediting(credited, { options })] });
+    const run = await runtime.startWorkflow("account", undefined, { workflowId: "ada" });
+    await runtime.sleep("1s");
+    await run.signal("deposit", "a", { signalId: "a" });
+    await run[end]();
+    await runtime.sleep("1m");
+    await deposit(runtime, "a");
+    await runtime.sleep("1m");
+    expect(credited).toEqual(["a"]);
+  },
+);
+
+test("a signal whose step has run keeps its id when a fork is cancelled before it repeats the step", async () => {
+  const queue = defineQueue({ name: "bank", rate: { limit: 1, per: "1m" } });
+  const workflows = [crediting([], { options: { queue } })];
+  await using runtime = await TestRuntime.open({ workflows, stepGrace: 1 });
+  runtime.mockStep("credit", untilAborted);
+  const run = await idleRun(runtime);
+  await deposit(runtime, "a");
+  await runtime.sleep("1s");
+  await run.terminate();
+  const fork = await run.fork();
+  await runtime.sleep("1s");
+  await fork.cancel();
+  await runtime.sleep("2m");
+  await deposit(runtime, "a");
+  await runtime.sleep("1s");
+  expect(runtime.executions("credit")).toBe(1);
+  expect((await fork.describe()).unhandledMessages).toMatchObject([{ mayBeHandled: true }]);
+});
+
+test("a signal needs attention if only an earlier leader has recorded the start of its step", async () => {
+  const queue = defineQueue({ name: "bank", concurrency: 1 });
+  const workflows = [crediting([], { options: { queue, queueKey: "ada", runOn: "others" } })];
+  await using cluster = await TestCluster.open({ workflows, stepGrace: 1 });
+  cluster.mockStep("credit", untilAborted);
+  const run = await cluster.startWorkflow("account");
+  await cluster.sleep("1s");
+  await run.signal("deposit", "a", { signalId: "a" });
+  await cluster.sleep("100ms");
+  await cluster.kill("leader");
+  await cluster.sleep("1s");
+  await run.terminate();
+  await cluster.sleep("1s");
+  expect((await run.describe()).unhandledMessages).toMatchObject([{ mayBeHandled: true }]);
+});
+
 test("a signal that the clean-up may have saved keeps its id", async () => {
   const saved: unknown[] = [];
   const batching = account(async (ctx) => {

@@ -18,6 +18,8 @@ export class TakenMessages {
   readonly #unstarted = new Map<number, readonly number[]>();
   /** The newest turn of which some work has started. */
   #startedTurn = -1;
+  /** In a fork: the newest turn with a step that an earlier run may have started. */
+  forkedTurn = -1;
   /** Messages whose handlers have thrown a cancellation. */
   readonly cancelled: Set<number> = new Set();
 
@@ -27,6 +29,7 @@ export class TakenMessages {
   }
 
   created({ work, calledAfterSeq: turn }: Operation): void {
+    if (work.type === "step" && work.mayHaveRun) this.forkedTurn = turn;
     if (this.#newest?.turn === turn && WORK_KINDS[work.type].hasEffect)
       this.#unstarted.set(turn, this.#newest.seqs);
   }
@@ -71,9 +74,10 @@ export function verdictOf(
   const { call, consumedThrough, operations, run } = executor;
   const unseen = { from: call.isCalled ? consumedThrough + 1 : 0, through: run.historyLength };
   const [unhandled, unknown] = [[...unhandledIn(executor), unseen], [] as SeqRange[]];
+  const unknownThrough = Math.max(inheritedThrough, operations.messages?.forkedTurn ?? -1);
   // The result of a completed run may depend on any message that it got.
   for (const { seq, turn } of isCompleted ? [] : (operations.messages?.unstarted() ?? []))
-    (turn > inheritedThrough ? unhandled : unknown).push(rangeOf(seq));
+    (turn > unknownThrough ? unhandled : unknown).push(rangeOf(seq));
   return { unhandled, unknown };
 }
 

@@ -355,13 +355,14 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   }
 
   attemptStartRecorded(task: Task): void {
-    task.slot.executor?.operations.messages?.started(task.operation);
     this.#attempts.started(task);
   }
 
-  attemptStarted(task: Task): void {
+  attemptStarted(task: Task, isContinued: boolean): void {
     this.startedCount += 1;
-    task.slot.executor?.operations.messages?.started(task.operation);
+    // The worker of a step with a key is recorded first, and its leader may have died before the function was called.
+    if (!isContinued || !task.placement?.queueKey)
+      task.slot.executor?.operations.messages?.started(task.operation);
     this.calledKeys.add(task.operation.key);
     this.#attempts.started(task);
   }

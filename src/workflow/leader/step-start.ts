@@ -21,7 +21,7 @@ export function hasStarted(
   }
   const { work } = operation;
   const progress = known?.progress;
-  // Only a running attempt has its worker recorded. A heartbeat may be that of a failed one.
+  // A worker is recorded for an attempt that runs, or is about to. A heartbeat may be that of a failed one.
   if (progress?.replicaId || (known?.attempt === 0 && progress?.hasHeartbeat)) return "yes";
   // The start is recorded before the function is called.
   if (progress?.startedAttempt) return "maybe";

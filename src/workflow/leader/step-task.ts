@@ -674,7 +674,7 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     this.#hasStartedLate = this.slot.run.lastSeq > this.operation.calledAfterSeq;
     const owner = this.#owner;
     const work = this.#work;
-    owner.attemptStarted(this);
+    owner.attemptStarted(this, isContinued);
     const worker = this.placement?.remoteWorker ?? null;
     if (worker !== null) {
       const elapsedMs = this.#elapsedMs.bind(this);

@@ -117,8 +117,8 @@ export interface TaskOwner extends StepNode {
   inTurn(task: Task, work: () => void): void;
   /** Called when the task proposes a command that a drain must wait for. */
   attemptStartRecorded(task: Task): void;
-  /** Called when an attempt starts. */
-  attemptStarted(task: Task): void;
+  /** Called when an attempt starts. `isContinued`: an earlier leader has assigned it. */
+  attemptStarted(task: Task, isContinued: boolean): void;
   /** Called when the attempt's result is committed or no longer matters. */
   attemptSettled(task: Task): void;
 }
