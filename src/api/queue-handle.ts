@@ -22,7 +22,7 @@ export interface StepQueueDescription {
   readonly waiting: number;
   /** Number of steps that hold a slot. */
   readonly running: number;
-  /** The limits that one of these steps has named; null if there are no steps. */
+  /** The limits that these steps name; null if they differ, or there are no steps. */
   readonly limits: QueueLimitOptions | null;
   /** The 100 keys with the most waiting steps, longest first. */
   readonly keys: readonly QueueKeyDescription[];

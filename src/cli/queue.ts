@@ -1,6 +1,6 @@
 /** `raftwork queue list`, `describe`, `pause`, `resume` and `limit`. */
 import type { QueueAnswer, QueueLimitsAnswer, QueuesAnswer } from "../http/answers.ts";
-import { limitsText } from "../view/queue.ts";
+import { limitsText, stepLimitsText } from "../view/queue.ts";
 import { ApiClient, apiPath, type ServerFlags } from "./api-client.ts";
 import { durationArgument, integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
@@ -45,7 +45,7 @@ export async function listQueues(flags: ServerFlags & OutputFlags): Promise<void
         `${steps.waiting}`,
         `${steps.running}`,
         "steps",
-        limitsText(steps.limits ?? {}),
+        stepLimitsText(steps),
       ]);
     if (rows.length === 0) return { lines: [], notes: ["No queues found."] };
     return { lines: tableLines(headings, rows, screen) };
@@ -66,7 +66,7 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   await screen.show(async () => {
     const queue = await client.request<QueueAnswer>(apiPath("queues", name));
     const { waiting, running, isPaused, keys, steps } = queue;
-    const warnings = steps?.limits ? [] : await undefinedNotes(client, queue);
+    const warnings = steps?.keyCount ? [] : await undefinedNotes(client, queue);
     if (flags.json) return { lines: jsonLines([queue]), notes: warnings };
     const counts = `${waiting} waiting, ${running} running`;
     const notes = [
@@ -78,8 +78,8 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
       const rows = (all ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
       return rows.length === 0 ? [] : tableLines([{ name }, ...HEADINGS], rows, screen);
     };
-    if (!steps?.limits) return { lines: table("KEY", keys), notes };
-    const ofSteps = `steps: ${steps.waiting} waiting, ${steps.running} running; ${limitsText(steps.limits)}`;
+    if (!steps?.keyCount) return { lines: table("KEY", keys), notes };
+    const ofSteps = `steps: ${steps.waiting} waiting, ${steps.running} running; ${stepLimitsText(steps)}`;
     const lines = [...table("KEY", keys), ...table("STEP KEY", steps.keys)];
     return {
       lines,
@@ -144,8 +144,10 @@ function one(
   };
 }
 
-/** Warns of a queue that is not defined. That is no error, because a queue can be set up before a deployment. */
+/** Warns of a queue that has steps, or is not defined. That is no error, because a queue can be set up before a deployment. */
 async function undefinedNotes(client: ApiClient, queue: QueueAnswer): Promise<string[]> {
+  if (queue.steps?.keyCount)
+    return ["This applies to runs, and does not affect the steps in the queue."];
   // A node of an older version does not send the field.
   if ((queue as Partial<QueueAnswer>).isDefined !== false) return [];
   const note = `No workflow on this node uses the queue ${oneLine(queue.name)}.`;

@@ -17,6 +17,11 @@ export function limitsText({ concurrency, rate, perKey }: Limits): string {
   return parts.filter((part) => part !== "").join(", ");
 }
 
+/** Formats the limits of a queue that has steps. */
+export function stepLimitsText({ limits }: { readonly limits: Limits | null }): string {
+  return limits === null ? "set by each step" : limitsText(limits);
+}
+
 function shownLength(per: number | string): string {
   return typeof per === "number" ? lengthText(per) : per;
 }

@@ -95,6 +95,7 @@ test("the steps of a queue are listed and described", async () => {
   const text = await shell.run("raftwork queue list; raftwork queue describe sms");
   expect(text).toMatch(/sms\s+2\s+0\s+steps\s+per key: 1 per .*\nSTEP KEY.*\nada\s+2\s+0\n/);
   expect(text).toMatch(/0\nsteps: 2 waiting, 0 running; per key: 1 per .*\n$/);
+  expect(await shell.run("raftwork queue pause sms")).toContain("does not affect the steps");
 });
 
 test("causes are listed, also by the bare command in a terminal, and repaired", async () => {

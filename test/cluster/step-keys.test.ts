@@ -126,6 +126,35 @@ test("a new leader counts the running steps of a paused run that has got a signa
   expect([await world.ends(), world.calls.length, world.most("a")]).toEqual([["fulfilled"], 3, 2]);
 });
 
+test("after a crash, steps that only waited keep their first attempt, and are cancelled without a call", async () => {
+  const world = await open({ execution: { maxResidentRuns: 1 } });
+  const { cluster } = world;
+  await world.start({ queueKey: "a", count: 2, ms: 3000, runOn: "others" });
+  await world.start({ queueKey: "a", count: 3 });
+  const saga = await world.start({ queueKey: "a", inSaga: true });
+  await cluster.advance(100);
+  world.kill(await cluster.waitForLeader());
+  await cluster.waitForLeader();
+  await cluster.wait(world.node().getRun(saga.workflowId).cancel());
+  await world.ends();
+  expect(world.calls.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1, 1]);
+});
+
+test("a closing leader does not wait for lost attempts that are back in their queue", async () => {
+  const world = await open();
+  const { cluster } = world;
+  await world.start({ queueKey: "a", count: 30, ms: 500 });
+  await cluster.advance(100);
+  const first = await cluster.waitForLeader();
+  world.kill(first);
+  await cluster.until(() => world.calls.length > 4);
+  await cluster.wait(cluster.start(first));
+  const from = cluster.scheduler.now();
+  await close(cluster, await cluster.waitForLeader());
+  expect(cluster.scheduler.now() - from).toBeLessThan(2000);
+  expect([await world.ends(), world.most("a")]).toEqual([["fulfilled"], 2]);
+});
+
 describe("the rate of a key", () => {
   /** Returns the number of the window of 5 s in which each call of a key started. */
   const windows = ({ of }: World, key: string) =>
@@ -172,6 +201,9 @@ test("customers have the limits of their plans under one total", async () => {
   const world = await open({ nodes: ["n1"] });
   for (const [queueKey, concurrency] of Object.entries({ free: 1, paying: 4 }))
     await world.start({ queue: { ...queue, perKey: { concurrency } }, queueKey, count: 8 });
+  await world.cluster.advance(50);
+  const { steps } = await world.cluster.wait(world.node().getQueue("provider").describe());
+  expect(steps).toMatchObject({ running: 5, limits: null });
   await world.ends();
   expect(["free", "paying"].map(world.most)).toEqual([1, 4]);
 });

@@ -1,7 +1,7 @@
 /** The queues page: numbers of runs and steps, limits and longest keys of each queue. */
 import type { QueuesAnswer, StepQueueAnswer } from "../../src/http/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { limitsText } from "../../src/view/queue.ts";
+import { limitsText, stepLimitsText } from "../../src/view/queue.ts";
 import { read, send } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { usePolled } from "../app/polling.ts";
@@ -44,7 +44,7 @@ export function QueuesPage() {
           <li class="card" key={`steps\n${queue.name}`}>
             <h2>{queue.name} (steps)</h2>
             <Counts {...queue} />
-            <p class="hint">Limit: {limitsText(queue.limits ?? {})}</p>
+            <p class="hint">Limit: {stepLimitsText(queue)}</p>
             <Keys {...queue} />
           </li>
         ))}

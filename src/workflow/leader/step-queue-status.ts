@@ -1,5 +1,6 @@
 /** Describes the step queues from the leader's memory, for `queue.describe()` and the dashboard. */
 
+import { isDeepStrictEqual } from "node:util";
 import { type StepQueue, shownLimits } from "../../api/queue.ts";
 import type { StepQueueDescription } from "../../api/queue-handle.ts";
 import type { Workers } from "./workers.ts";
@@ -15,7 +16,9 @@ interface Counts {
 }
 
 interface CountedQueue extends Counts {
-  readonly queue: StepQueue;
+  readonly name: string;
+  /** Null if its steps name different limits. */
+  queue: StepQueue | null;
   readonly keys: Map<string, Counts & { readonly key: string | null }>;
 }
 
@@ -26,12 +29,14 @@ export function describeStepQueues(workers: Workers, name: string | null): StepQ
     for (const queue of queues) {
       if (name === null ? queue.name.startsWith("raftwork:") : queue.name !== name) continue;
       const all: CountedQueue = byName.get(queue.name) ?? {
+        name: queue.name,
         queue,
         waiting: 0,
         running: 0,
         keys: new Map(),
       };
       const ofKey = all.keys.get(queueKey) ?? { key: queueKey || null, waiting: 0, running: 0 };
+      if (!isDeepStrictEqual(queue, all.queue)) all.queue = null;
       byName.set(queue.name, all);
       all.keys.set(queueKey, ofKey);
       for (const counts of [all, ofKey]) counts[isWaiting ? "waiting" : "running"] += count;
@@ -40,7 +45,6 @@ export function describeStepQueues(workers: Workers, name: string | null): StepQ
   if (name !== null && byName.size === 0)
     return [{ name, waiting: 0, running: 0, limits: null, keys: [], keyCount: 0 }];
   return longest(byName.values(), LISTED_MAX).map(({ queue, keys, ...counts }) => ({
-    name: queue.name,
     ...counts,
     limits: shownLimits(queue),
     keys: longest(keys.values(), name === null ? LONGEST_KEYS : LISTED_MAX),

@@ -33,7 +33,8 @@ export class StepQueues {
       const queue = this.#byName.get(name);
       if (queue === undefined) return true;
       if (queue.underWay >= concurrency) return false;
-      return rate === undefined || queue.starts.capacityAt(now, rate) > 0;
+      // Not `capacityAt`, which rounds differently and could refuse a step at the time for which its timer was set.
+      return rate === undefined || queue.starts.nextAt(rate) <= now;
     });
   }
 

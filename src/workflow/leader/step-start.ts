@@ -34,7 +34,7 @@ export function hasStarted(
 const NO_DETAILS = new Uint8Array(0);
 
 /**
- * Returns the not-started note: an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause. It shows
+ * Returns the not-started note: an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause, or waits with a key. It shows
  * the next leader that no attempt was made.
  */
 export function notStartedNote(slot: RunSlot, key: string): Command {

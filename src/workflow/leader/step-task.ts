@@ -386,7 +386,13 @@ export class StepTask implements Task, ProposalOwner, AttemptOwner, RemoteAttemp
     else if (leftMs === 0)
       this.#becomeProposed(lateOutcome(this, owner, { work, placement: this.placement }));
     else if (wait === "retryDelay") this.#become("retryDelay");
-    else return owner.gate.admit(this, wait, leftMs, known);
+    else if (owner.gate.admit(this, wait, leftMs, known)) return true;
+    else if (this.placement?.isWaiting && this.placement.queues.length > 0) {
+      // A drain would wait in vain for a recorded attempt: the steps ahead of it in the queue do not start.
+      if (this.#start === "recorded") owner.attemptSettled(this);
+      // A missing start would prove nothing to the next leader, because the step may have got its key in a deployment.
+      else if (this.placement.queueKey !== "") this.markNotStarted();
+    }
     return false;
   }
 

@@ -33,3 +33,12 @@ test("a rate limit still applies while its queue is idle", () => {
   }
   expect(queues.hasCapacity(one, 1000)).toBe(true);
 });
+
+test("a rate allows a start at the time that it has named, whatever the rounding", () => {
+  const queue = [{ name: "one", rate: { limit: 1, perMs: 60_000 } }];
+  for (let now = 0.1; now < 10; now += 0.1) {
+    const queues = new StepQueues();
+    queues.enter(queue, now);
+    expect(queues.hasCapacity(queue, queues.nextAt(queue))).toBe(true);
+  }
+});
