@@ -7,8 +7,7 @@ import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { APPROVAL_SIGNAL, APPROVAL_SIGNAL_QUERY, APPROVALS_VARIABLE } from "../model/base/names.ts";
-import { decodeWithoutTypes, encodePayload } from "../model/values/payload-codec.ts";
-import { firstDifference } from "../workflow/execution/verification.ts";
+import { storedForm } from "./approved-input.ts";
 import { asJson } from "./tool-calls.ts";
 
 /** A decision on an approval request: the payload of the signal. */
@@ -26,12 +25,16 @@ export interface OpenApproval {
   /** The provider's id of the call. Providers may reuse ids. */
   readonly toolCallId: string;
   readonly input: unknown;
+  /** The stream to which the model has written the call. */
+  readonly stream?: string;
+  /** Present if an earlier attempt of this call was interrupted or has failed, and may have had its effect. */
+  readonly mayHaveRun?: true;
 }
 
 /** A decision, as the tool gets it. */
 export interface Decision extends Approval {
-  /** False if the request showed another input than this code has parsed. It differs between replays, so only steps may act on it. */
-  readonly isSameInput: boolean;
+  /** The input that the request showed. A replay may parse another one. */
+  readonly shown: unknown;
 }
 
 type Pending = Readonly<Record<string, OpenApproval>>;
@@ -81,9 +84,8 @@ export class Approvals {
     const variable = await this.#variable;
     try {
       const shown = await variable.update((pending) => ({ ...pending, [id]: { ...call, input } }));
-      const isSameInput = firstDifference(storedForm(input), storedForm(shown[id]?.input)) === null;
       await context.condition(() => this.#decisions.get(id) !== null);
-      return { id, approved: false, ...this.#decisions.get(id), isSameInput };
+      return { id, approved: false, ...this.#decisions.get(id), shown: shown[id]?.input };
     } finally {
       this.#decisions.delete(id);
       await variable.update(({ [id]: _decided, ...pending }) => pending);
@@ -104,11 +106,7 @@ export class Approvals {
   }
 }
 
-/** Returns a value as the history would have it; undefined if it cannot be stored. */
-function storedForm(value: unknown): unknown {
-  try {
-    return decodeWithoutTypes(encodePayload(value, { field: "", limitBytes: Infinity }), "");
-  } catch {
-    return undefined;
-  }
+/** Returns the requests in a value of the variable, with their ids. A workflow may have a variable of its own by that name. */
+export function requestsIn(value: unknown): [string, OpenApproval][] {
+  return Object.entries((value ?? {}) as Pending).filter(([, call]) => "toolName" in Object(call));
 }

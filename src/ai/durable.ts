@@ -151,7 +151,7 @@ class RunAi implements DurableAi {
     const attempt = async (step: StepContext): Promise<void> => {
       const run = step.client.getRun(workflowId, { runNumber });
       const message = await readMessage(run, { stream, message: continues ?? empty, isOver });
-      if (message.parts.length > 0) await save(message, step);
+      if (message.parts.some(({ type }) => type !== "step-start")) await save(message, step);
     };
     const inScope = (scope: WorkflowContext) => scope.step("saveMessage", attempt, stepOptions);
     return this.#context.scope("saveMessage", inScope, { shield: true, afterFailure: "repeat" });

@@ -30,8 +30,15 @@ export interface ModelResponse {
   readonly verdicts?: readonly (Verdict | null)[];
 }
 
-/** How a tool call runs: not at all, as a step or in the workflow function, and whether after an approval. Histories store these names. */
-export type Verdict = "invalid" | "step" | "inline" | "askStep" | "askInline";
+/** How a tool's calls run. Histories store it. */
+export interface ToolMode {
+  readonly isStep: boolean;
+  /** Whether they need approval; "function" if that is decided for each call. */
+  readonly approval: boolean | "function";
+}
+
+/** What a model's step records about a tool call. */
+export type Verdict = ToolMode | "invalid";
 
 /** The provider's metadata of a response. */
 export interface ResponseMetadata {

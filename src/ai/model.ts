@@ -171,7 +171,8 @@ class ModelCalls {
       usage.add(response.usage);
       uiTools.expectCalls(response, this.#stream);
       support.noteTools(callsOf(response).map(({ toolName }) => String(toolName)));
-      if (response.verdicts !== undefined) await toolCalls.expect(call, response);
+      const prepared = toolCalls.expect(call, response);
+      if (response.verdicts !== undefined) await prepared;
       return response;
     } catch (error) {
       throw withAdvice(error);

@@ -1,18 +1,21 @@
 /**
- * Lets an agent replay after its tools have changed. A model's step records, for each tool call, whether it was valid and whether it needed
- * approval. The workflow function follows that record, whatever the current schema and approval function say.
+ * Lets an agent replay after its tools have changed. A model's step records, for each tool call, whether it was valid and how its tool
+ * was set up. The workflow function follows that record, whatever the current code says.
  *
  * Invariant: a tool never executes with an input that its current schema rejects.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { ContentPart, ModelCall, ModelResponse, Verdict } from "./model-spec.ts";
+import type { ContentPart, ModelCall, ModelResponse, ToolMode, Verdict } from "./model-spec.ts";
 
 /** A call that the SDK is about to pass to `execute`. */
 export interface ExpectedCall {
-  readonly verdict: Verdict;
-  /** Null if the current code rejects the input, or has no such tool. */
-  readonly parsed: Parsed;
-  /** True if another call of the same response needed approval. */
+  /** The input as the model gave it. */
+  readonly text: unknown;
+  /** Null if the history has none. */
+  readonly verdict: Verdict | null;
+  /** True if the current code rejects the input, or has no such tool. */
+  readonly isRejected: boolean;
+  /** True if another call of the same response may need approval. */
   readonly isBesideApproval: boolean;
 }
 
@@ -23,8 +26,7 @@ export interface KnownTool {
   /** The object that the SDK has. */
   readonly durable: Record<string, unknown>;
   readonly inputSchema: unknown;
-  readonly isStep: boolean;
-  readonly needsApproval: (input: unknown) => boolean;
+  readonly mode: ToolMode;
   /** By call id, which a provider may repeat. */
   readonly expected: Map<unknown, ExpectedCall[]>;
   readonly standIn: StandIn;
@@ -53,18 +55,16 @@ export class ToolCalls {
       const tool = offered.get(toolName);
       if (tool === undefined) return offered.has(toolName) ? null : "invalid";
       const parsed = await parseInput(tool.inputSchema, jsonOf(input));
-      if (parsed === null) return "invalid";
-      if (tool.needsApproval(parsed.value)) return tool.isStep ? "askStep" : "askInline";
-      return tool.isStep ? "step" : "inline";
+      return parsed === null ? "invalid" : tool.mode;
     };
-    // An error of a schema or an approval function is left to the workflow function.
+    // An error of a schema is left to the workflow function.
     const verdicts = callsOf(response).map((part) => verdictOf(part).catch(() => null));
     return verdicts.length === 0
       ? response
       : { ...response, verdicts: await Promise.all(verdicts) };
   }
 
-  /** Prepares the tools for the calls of a recorded response. */
+  /** Prepares the tools for the calls of a recorded response. Without verdicts, it does so synchronously. */
   async expect(call: ModelCall, response: ModelResponse): Promise<void> {
     const offered = this.#offered(call);
     const { standIn } = [...offered.values()].find((tool) => tool !== undefined) ?? this;
@@ -75,17 +75,21 @@ export class ToolCalls {
       offered.get(toolName)?.expected.delete(toolCallId);
     for (const [at, { toolName, toolCallId, input }] of calls.entries()) {
       const verdict = verdicts[at] ?? null;
-      const wasStep = verdict === "step" || verdict === "askStep";
+      const wasStep = verdict !== "invalid" && verdict?.isStep === true;
       const tool = offered.get(toolName) ?? (wasStep ? standIn?.(String(toolName)) : undefined);
-      if (verdict === null || tool === undefined) continue;
+      if (tool === undefined) continue;
       const json = jsonOf(input);
-      const parsed = await parseInput(tool.inputSchema, json).catch(() => null);
-      if (parsed === null && !(wasStep && tool.isStep)) continue;
-      if (parsed === null) acceptOnce(tool, json);
+      const isRejected =
+        verdict !== null && (await parseInput(tool.inputSchema, json).catch(() => null)) === null;
+      if (isRejected && !(wasStep && tool.mode.isStep)) continue;
+      if (isRejected) acceptOnce(tool, json);
       const isBesideApproval =
-        verdict !== "invalid" && verdicts.some((other, index) => index !== at && asks(other));
+        verdict !== "invalid" && verdicts.some((other, index) => index !== at && mayAsk(other));
       const sameId = tool.expected.get(toolCallId) ?? [];
-      tool.expected.set(toolCallId, [...sameId, { verdict, parsed, isBesideApproval }]);
+      tool.expected.set(toolCallId, [
+        ...sameId,
+        { text: input, verdict, isRejected, isBesideApproval },
+      ]);
     }
   }
 
@@ -94,9 +98,8 @@ export class ToolCalls {
   }
 }
 
-/** True if the call needed approval. */
-export function asks(verdict: Verdict | null): boolean {
-  return verdict === "askStep" || verdict === "askInline";
+function mayAsk(verdict: Verdict | null): boolean {
+  return verdict !== null && verdict !== "invalid" && verdict.approval !== false;
 }
 
 /** Returns the calls of a response that the provider has not run itself. */

@@ -1,15 +1,16 @@
 /** Makes each call of a tool a step, after an approval if the tool requires one. */
-import { isDeepStrictEqual } from "node:util";
 import type { ToolSet } from "ai";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, NonRetryableError, StepFailedError } from "../errors/index.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
-import type { Approvals, Decision } from "./approvals.ts";
+import type { Approvals, Decision, OpenApproval } from "./approvals.ts";
+import { isApprovedInput } from "./approved-input.ts";
 import {
-  asks,
   type ExpectedCall,
+  jsonOf,
   type KnownTool,
+  parseInput,
   type StandIn,
   schemaOf,
   type ToolCalls,
@@ -26,7 +27,7 @@ export type ToolInput<T> = T extends { readonly execute?: infer Execute }
 /** Options of tools, by tool name. */
 export interface ToolsOptions<T extends ToolSet> {
   /**
-   * Tools that require approval: `true` for every call, or a function that selects calls. The function must depend only on the input.
+   * Tools that require approval: `true` for every call, or a function that selects calls. The function is workflow code, so it must be deterministic.
    * @defaultValue none
    */
   approval?:
@@ -55,13 +56,23 @@ interface Refusal {
 }
 
 const ATTEMPTS_DEFAULT = 3;
+/** A call whose input has changed after this many approvals fails. */
+const APPROVALS_MAX = 3;
 const REPEATABLE: StepOptions = { semantics: "atLeastOnce" };
 /** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
+const REFUSED_AGAIN = "An earlier attempt of this call may have run. Repeating it was refused:";
 const CHANGED = "The tool was changed or removed after this call, which did not run.";
 const CHANGED_IN_FLIGHT = "The tool was changed or removed during this call, which may have run.";
-/** The only field in the result of a step that did not execute, because its input is not approved. It holds the call's idempotency key. */
+/** The only field in the result of a step that did not execute, because its input is not approved. */
 const ASK_AGAIN = "raftwork.askAgain";
+
+/** The value of that field: what the call's next step must know. */
+interface EarlierSteps {
+  readonly idempotencyKey: string;
+  readonly mayHaveRun: boolean;
+  readonly approvalCount: number;
+}
 
 type CallOptions = ToolStep & { readonly toolCallId: string };
 type AnyExecute = (input: unknown, options?: CallOptions) => unknown;
@@ -132,7 +143,7 @@ interface ToolSettings extends ToolDependencies {
 }
 
 function durableTool(tool: AnyTool, settings: ToolSettings): KnownTool {
-  const { context, support, approvals, name, gate, stepOptions, standIn } = settings;
+  const { context, support, approvals, gate, stepOptions, standIn } = settings;
   /** Calls that the SDK's loop makes on `durable` itself. Any other caller expects a rejection. */
   const sdkCalls = new Set<string>();
   const expected = new Map<unknown, ExpectedCall[]>();
@@ -141,11 +152,12 @@ function durableTool(tool: AnyTool, settings: ToolSettings): KnownTool {
     const { toolCallId } = options;
     const call = new ToolCall(tool, settings, [input, options], expected.get(toolCallId)?.shift());
     try {
-      for (let isAsking = call.needsApproval(); ; isAsking = true) {
-        const asked = { toolName: name, toolCallId, input };
-        const decision = isAsking ? await approvals.request(context, asked) : null;
-        let output: unknown = { refused: decision?.reason ?? REFUSED } satisfies Refusal;
-        if (decision?.approved !== false) {
+      const needed = call.needsApproval();
+      for (let isAsking = typeof needed === "boolean" ? needed : await needed; ; isAsking = true) {
+        const decision = isAsking ? await approvals.request(context, call.request()) : null;
+        let output: unknown;
+        if (decision?.approved === false) output = call.refusal(decision);
+        else {
           if (stepOptions !== null || (isAsking && support.rules.recordsToolCalls)) {
             output = await call.step(decision);
             if (call.asksAgain(output)) continue;
@@ -173,9 +185,9 @@ function durableTool(tool: AnyTool, settings: ToolSettings): KnownTool {
   };
   const durable: ToolHooks = { ...tool, execute };
   const { toModelOutput, onInputAvailable, inputSchema } = tool;
-  const needsApproval = (input: unknown): boolean => isGated(gate, input);
-  const isStep = stepOptions !== null;
-  const known = { durable, inputSchema, isStep, needsApproval, expected, standIn };
+  const approval = typeof gate === "function" ? "function" : isGated(gate, null);
+  const mode = { isStep: stepOptions !== null, approval } as const;
+  const known = { durable, inputSchema, mode, expected, standIn };
   if (typeof toModelOutput === "function") {
     // The user's `toModelOutput` expects the tool's own output, not a refusal.
     durable.toModelOutput = (call) =>
@@ -205,8 +217,9 @@ class ToolCall {
   readonly #options: CallOptions;
   readonly #recorded: ExpectedCall | undefined;
   readonly #writer: ToolOutputWriter | undefined;
-  /** That of the call's first step, once it has another: an earlier attempt may have had its effect. */
-  #idempotencyKey: string | undefined;
+  #earlier: EarlierSteps | undefined;
+  /** True if the current code requires approval. */
+  #isGated = true;
 
   constructor(
     tool: AnyTool,
@@ -225,31 +238,67 @@ class ToolCall {
     this.isBesideApproval = this.#recorded?.isBesideApproval === true;
   }
 
-  /** @throws if the call was invalid when the model made it. */
-  needsApproval(): boolean {
-    const { verdict = null, parsed } = this.#recorded ?? {};
+  /**
+   * Calls the approval function, which may read and change the workflow's state, and returns the answer that the history has.
+   * @throws if the call was invalid when the model made it.
+   */
+  needsApproval(): boolean | Promise<boolean> {
+    const { context, name, gate } = this.#settings;
+    const { verdict = null, isRejected = false } = this.#recorded ?? {};
     if (verdict === "invalid") throw new NonRetryableError(CHANGED);
-    // The record does not apply to an input that a hook or a wrapper has replaced.
-    const applies = parsed === null || (parsed && isDeepStrictEqual(parsed.value, this.#input));
-    return applies ? asks(verdict) : isGated(this.#settings.gate, this.#input);
+    this.#isGated = !isRejected && isGated(gate, this.#input);
+    if (verdict !== null && verdict.approval !== "function") return verdict.approval;
+    // A tool that is not a step must start at once: the next call's function may read what it changes.
+    if (verdict?.isStep !== true) return this.#isGated;
+    return context.step(`check ${name}`, () => this.#isGated, REPEATABLE);
+  }
+
+  request(): OpenApproval {
+    const { name, support } = this.#settings;
+    return {
+      toolName: name,
+      toolCallId: this.#options.toolCallId,
+      input: this.#input,
+      ...(support.rules.recordsToolCalls && this.#writer && { stream: this.#writer.stream }),
+      ...(this.#earlier?.mayHaveRun === true && { mayHaveRun: true }),
+    };
+  }
+
+  /** @throws if the call may have run, because a refusal would say that it has not. */
+  refusal({ reason = REFUSED }: Decision): Refusal {
+    if (this.#earlier?.mayHaveRun === true)
+      throw new NonRetryableError(`${REFUSED_AGAIN} ${reason}`);
+    return { refused: reason };
   }
 
   /** Runs the tool as a step. For a tool that is not a step, only checks that the approval applies to its input. */
   step(decision: Decision | null): Promise<unknown> {
-    const { context, support, name, gate, stepOptions } = this.#settings;
+    const { context, support, name, stepOptions } = this.#settings;
     const input = this.#input;
-    let isAllowed = decision?.isSameInput;
+    const earlier = this.#earlier;
+    const approvalCount = (earlier?.approvalCount ?? 0) + (decision === null ? 0 : 1);
+    const parse = async (): Promise<unknown> =>
+      (await parseInput(this.#tool["inputSchema"], jsonOf(this.#recorded?.text)).catch(() => null))
+        ?.value;
+    // Decided once, because an attempt may change its input.
+    let isAllowed: boolean | undefined;
     const run = async (step: StepContext): Promise<unknown> => {
-      const idempotencyKey = this.#idempotencyKey ?? step.idempotencyKey;
-      const changed = step.attempt > 1 ? CHANGED_IN_FLIGHT : CHANGED;
-      if (this.#recorded?.parsed === null) throw new NonRetryableError(changed);
-      isAllowed ??= this.#recorded === undefined || !isGated(gate, input);
+      const { idempotencyKey } = earlier ?? step;
+      const mayHaveRun = earlier?.mayHaveRun === true || (stepOptions !== null && step.attempt > 1);
+      const changed = mayHaveRun ? CHANGED_IN_FLIGHT : CHANGED;
+      if (this.#recorded?.isRejected === true) throw new NonRetryableError(changed);
+      isAllowed ??=
+        decision === null
+          ? !this.#isGated
+          : await isApprovedInput({ input, shown: decision.shown }, parse);
+      step.abortSignal.throwIfAborted();
       if (isAllowed) return stepOptions === null ? null : this.#attempt(step, idempotencyKey);
       // Nodes of earlier releases could not replay a second request, so the model has to make it.
-      if (!support.rules.recordsToolCalls) throw new NonRetryableError(changed);
+      if (!support.rules.recordsToolCalls || approvalCount >= APPROVALS_MAX)
+        throw new NonRetryableError(changed);
       const dynamic = this.#tool["type"] === "dynamic";
       await this.#writer?.input(step, { toolName: name, input, dynamic });
-      return { [ASK_AGAIN]: idempotencyKey };
+      return { [ASK_AGAIN]: { idempotencyKey, mayHaveRun, approvalCount } satisfies EarlierSteps };
     };
     if (stepOptions !== null) return context.step(name, run, stepOptions);
     return context.step(`check ${name}`, run, REPEATABLE);
@@ -257,8 +306,8 @@ class ToolCall {
 
   /** True if this result of `step` calls for another approval. */
   asksAgain(output: unknown): boolean {
-    this.#idempotencyKey = (output as Record<string, string> | null)?.[ASK_AGAIN];
-    return this.#idempotencyKey !== undefined;
+    this.#earlier = (output as Record<string, EarlierSteps> | null)?.[ASK_AGAIN];
+    return this.#earlier !== undefined;
   }
 
   /** Writes an outcome that would otherwise appear with the next model call. The SDK's client posts a decision only when it has all outcomes. */

@@ -3,13 +3,17 @@ import { isDeepStrictEqual } from "node:util";
 import type { UIMessage } from "ai";
 import type { WorkflowRun } from "../api/run.ts";
 import type { StreamPart } from "../api/streams.ts";
-import type { OpenApproval } from "./approvals.ts";
+import { APPROVALS_VARIABLE } from "../model/base/names.ts";
+import { type OpenApproval, requestsIn } from "./approvals.ts";
 import { asJson } from "./tool-calls.ts";
 import { isRefusal } from "./tools.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 
 /** The model reads this in later turns. A tool that was stopped may have had its effect. */
 const NO_RESULT = "The call was interrupted, and its result is unknown.";
+const NOT_RUN = "The call was stopped, and did not run.";
+/** A page does not learn of a decision by another page or by a signal. */
+const NOT_DECIDED = "The call did not run, unless it was approved elsewhere.";
 
 /** A tool call that the client knows. */
 interface Call {
@@ -33,9 +37,40 @@ export class MessageChunks {
   #step = { key: "", isFinished: true, isEmpty: true, calls: new Set<unknown>() };
   /** Steps whose place another one has taken. */
   readonly #replaced = new Set<string>();
+  /** The approval requests of the history. A fork has them for calls that are not in its stream. */
+  readonly #requests = new Map<unknown, OpenApproval>();
+  /** Those that were never decided. */
+  #undecided: OpenApproval[] = [];
 
   constructor(mayContinue: boolean) {
     this.#mayContinue = mayContinue;
+  }
+
+  /** Reads the approval requests for a stream from the history, which also has those of an ended run. */
+  async readRequests(run: Partial<Pick<WorkflowRun, "history">>, stream: string): Promise<void> {
+    let copied = 0;
+    for await (const { index, key, value, forkedFrom } of run.history?.() ?? []) {
+      copied = forkedFrom?.index ?? copied;
+      if (!key?.includes(`var:${APPROVALS_VARIABLE}#`)) continue;
+      // What was decided before a fork belongs to the earlier message.
+      if (index < copied) this.#requests.clear();
+      this.#undecided = requestsIn(value).flatMap(([, call]) =>
+        call.stream === stream ? [call] : [],
+      );
+      for (const call of this.#undecided) this.#requests.set(call.toolCallId, call);
+    }
+  }
+
+  /** Adds a call that has a request but is not in the stream, and returns the chunk that announces it. */
+  adopt(
+    toolCallId: unknown,
+    request: OpenApproval | undefined = this.#requests.get(toolCallId),
+  ): UiChunk[] {
+    if (request === undefined || this.calls.has(toolCallId)) return [];
+    const { toolName, input } = request;
+    const chunk = { type: "tool-input-available", toolCallId, toolName, input: asJson(input, {}) };
+    this.calls.set(toolCallId, { chunk, isOpen: true });
+    return [chunk];
   }
 
   /** Reads what the stream has so far, before offset `to`. Retracted chunks are left out, because clients of `ai` 6 have no `reset-step`. */
@@ -69,7 +104,8 @@ export class MessageChunks {
       return [chunk];
     }
     if (this.#replaced.has(step)) return [];
-    if (type.startsWith("tool-output-")) return this.#output(chunk, step);
+    if (type.startsWith("tool-output-"))
+      return [...this.adopt(toolCallId), ...this.#output(chunk, step)];
     if (type === "finish-step") this.#step.isFinished = true;
     if (step === this.#step.key) this.#step.isEmpty = false;
     if (type.startsWith("tool-input-") && type !== "tool-input-delta") {
@@ -85,13 +121,34 @@ export class MessageChunks {
   }
 
   /** Returns the chunks that ask for an approval. The page must show the input that the decision applies to. */
-  request(approvalId: string, { toolCallId, input: asked }: OpenApproval): UiChunk[] {
-    const { chunk } = this.calls.get(toolCallId) as Call;
-    const input = asJson(asked, chunk["input"]);
+  request(approvalId: string, call: OpenApproval): UiChunk[] {
+    const { toolCallId, mayHaveRun } = call;
+    const isKnown = this.adopt(toolCallId, call).length === 0;
+    const { errorText: _repaired, ...fields }: Record<string, unknown> = (
+      this.calls.get(toolCallId) as Call
+    ).chunk;
+    const input = asJson(call.input, fields["input"]);
     const request = { type: "tool-approval-request", approvalId, toolCallId };
-    if (isDeepStrictEqual(input, chunk["input"])) return [request];
-    const { errorText: _repaired, ...fields } = chunk;
+    if (mayHaveRun)
+      fields["providerMetadata"] = {
+        ...Object(fields["providerMetadata"]),
+        raftwork: { mayHaveRun },
+      };
+    else if (isKnown && isDeepStrictEqual(input, fields["input"])) return [request];
     return [{ ...fields, type: "tool-input-available", input }, request];
+  }
+
+  /** Returns the chunk that ends a call which gets no result. Call `readRequests` first. */
+  close({ chunk, approved }: Call): UiChunk {
+    const { type, toolCallId, toolName } = chunk;
+    const error = { type: "tool-output-error", toolCallId, errorText: NO_RESULT };
+    // Providers reject a call without an input.
+    if (type === "tool-input-start")
+      return { ...error, type: "tool-input-error", toolName, input: {}, errorText: NOT_RUN };
+    if (this.#requests.get(toolCallId)?.mayHaveRun) return error;
+    if (approved === false) return { type: "tool-output-denied", toolCallId };
+    const isUndecided = this.#undecided.some((call) => call.toolCallId === toolCallId);
+    return isUndecided ? { ...error, errorText: NOT_RUN } : error;
   }
 
   /** The client keeps everything up to the last `start-step`, so step `key` continues from there. */
@@ -117,37 +174,34 @@ export class MessageChunks {
     if (type !== "tool-output-available" || call.isOpen) return [chunk];
     // The next model step repeats a tool's output in the form that the model reads.
     if ((call.writer ??= step) !== step) return [];
-    return [call.approved === false && isRefusal(output) ? closingChunk(call) : chunk];
+    return [
+      call.approved === false && isRefusal(output)
+        ? { type: "tool-output-denied", toolCallId }
+        : chunk,
+    ];
   }
-}
-
-/** Returns the chunk that ends a call which gets no result. */
-export function closingChunk({ chunk, approved }: Call): UiChunk {
-  const { type, toolCallId, toolName } = chunk;
-  if (approved === false) return { type: "tool-output-denied", toolCallId };
-  const error = { type: "tool-output-error", toolCallId, errorText: NO_RESULT };
-  // Providers reject a call without an input.
-  if (type !== "tool-input-start") return error;
-  return { ...error, type: "tool-input-error", toolName, input: {} };
 }
 
 /** Returns `message` with the parts that the stream has so far. `isOver` selects, by their tool's name, the open calls that get no result. */
 export async function readMessage(
-  run: Pick<WorkflowRun, "stream">,
+  run: Pick<WorkflowRun, "stream" | "history">,
   options: { stream: string; message: UIMessage; isOver: (toolName: string) => boolean },
 ): Promise<UIMessage> {
   const { readUIMessageStream } = await import("ai");
   let message = structuredClone(options.message);
   const builder = new MessageChunks(message.parts.length > 0);
+  await builder.readRequests(run, options.stream);
   const chunks = await builder.read(run.stream(options.stream, { follow: false }));
   const over = builder.open().filter(({ chunk }) => options.isOver(String(chunk["toolName"])));
   const stream = new ReadableStream({
     start(controller) {
-      for (const chunk of [...chunks, ...over.map(closingChunk)]) controller.enqueue(chunk);
+      for (const chunk of [...chunks, ...over.map((call) => builder.close(call))])
+        controller.enqueue(chunk);
       controller.close();
     },
   });
   for await (message of readUIMessageStream({ message, stream, terminateOnError: true }));
+  for (const part of message.parts) if ("text" in part) part.state = "done";
   return asJson(message, message) as UIMessage;
 }
 
@@ -164,15 +218,23 @@ export async function readMessage(
 export function closeToolCalls<M extends { readonly parts: readonly object[] }>(
   messages: readonly M[],
 ): M[] {
-  const close = (part: object): object => {
+  const close = (part: object, next: M): object[] => {
     const { approval, output: _preview, preliminary, ...call } = part as Record<string, unknown>;
-    const { toolCallId, state, input = {} } = call;
+    const { toolCallId, state, input = {}, errorText, callProviderMetadata } = call;
+    // A fork has taken the call over, and providers reject an id that occurs twice.
+    const wasAsked = errorText === NOT_RUN || state === "approval-requested";
+    if (wasAsked && next.parts.some((other) => Object(other).toolCallId === toolCallId)) return [];
     if (toolCallId === undefined || (String(state).startsWith("output-") && !preliminary))
-      return part;
-    if (Object(approval).approved === false) return { ...part, state: "output-denied" };
-    return { ...call, input, state: "output-error", errorText: NO_RESULT };
+      return [part];
+    const closed = { ...call, input, state: "output-error", errorText: NO_RESULT };
+    if (Object(callProviderMetadata).raftwork?.mayHaveRun) return [closed];
+    if (Object(approval).approved === false) return [{ ...part, state: "output-denied" }];
+    return [state === "approval-requested" ? { ...closed, errorText: NOT_DECIDED } : closed];
   };
-  return messages.map((message, at) =>
-    at === messages.length - 1 ? message : { ...message, parts: message.parts.map(close) },
-  );
+  return messages.map((message, at) => {
+    const next = messages[at + 1];
+    return next
+      ? { ...message, parts: message.parts.flatMap((part) => close(part, next)) }
+      : message;
+  });
 }

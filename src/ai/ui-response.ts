@@ -12,9 +12,9 @@ import {
   APPROVALS_VARIABLE,
   assertWellFormed,
 } from "../model/base/names.ts";
-import type { Approval, OpenApproval } from "./approvals.ts";
+import { type Approval, type OpenApproval, requestsIn } from "./approvals.ts";
 import type { UiChunk } from "./ui-chunks.ts";
-import { closingChunk, MessageChunks } from "./ui-message.ts";
+import { MessageChunks } from "./ui-message.ts";
 
 /** Options of `uiResponse`. */
 export interface UiResponseOptions {
@@ -153,9 +153,7 @@ function nameOf({ workflowId, runNumber }: RunDescription): string {
 }
 
 function pendingIn({ variables }: RunDescription): [string, OpenApproval][] {
-  // A workflow may have a variable of its own by this name.
-  const entries = Object.entries(variables[APPROVALS_VARIABLE] ?? {}) as [string, OpenApproval][];
-  return entries.filter(([, call]) => "toolName" in Object(call));
+  return requestsIn(variables[APPROVALS_VARIABLE]);
 }
 
 interface MessageOptions {
@@ -212,14 +210,21 @@ async function* messageOf(
   const message = new MessageChunks(messageId !== undefined);
   const parts = (follow: boolean) =>
     run.stream<UiChunk>(stream, { from: message.offset, follow, abortSignal });
+  const end = async (): Promise<UiChunk[] | null> => {
+    if (state.status !== "running" && message.open().length > 0)
+      await message.readRequests(run, stream);
+    return endingOf(state, message, options);
+  };
+  if (state.forkedFrom) await message.readRequests(run, stream);
   const sent = decisions.reduce((max, { offset }) => Math.max(max, offset), 0);
   if (sent > 0) await message.read(parts(false), sent);
   for (const { toolCallId, approval } of decisions) {
+    message.adopt(toolCallId);
     const call = message.calls.get(toolCallId);
     if (call !== undefined) call.approved = approval.approved;
   }
   yield* await message.read(parts(false));
-  let ending = endingOf(state, message, options);
+  let ending = await end();
   const events = asks
     ? run.history?.({ from: state.historyLength, follow: true, abortSignal })
     : undefined;
@@ -238,7 +243,7 @@ async function* messageOf(
       if (current?.runNumber !== state.runNumber) continue;
       state = current;
       yield* await message.read(parts(false));
-      ending = endingOf(state, message, options);
+      ending = await end();
       if (ending !== null) break;
     }
   } finally {
@@ -255,18 +260,22 @@ const BLOCKED: UiChunk = { type: "error", errorText: "The answer is blocked on t
 function endingOf(
   state: RunDescription,
   message: MessageChunks,
-  { asks, decisions }: MessageOptions,
+  { stream, asks, decisions }: MessageOptions,
 ): UiChunk[] | null {
   const open = message.open();
+  const close = message.close.bind(message);
   // The browser answers its own tools after the run. A decision without an outcome would make it post again.
   const decided = open.filter(({ approved }) => approved !== undefined);
-  if (state.status === "completed") return [...decided.map(closingChunk), { type: "finish" }];
+  if (state.status === "completed") return [...decided.map(close), { type: "finish" }];
   if (state.status !== "running")
-    return [...open.map(closingChunk), state.status === "cancelled" ? { type: "abort" } : FAILED];
+    return [...open.map(close), state.status === "cancelled" ? { type: "abort" } : FAILED];
   if (state.waitingFor === "blocked") return [BLOCKED];
-  const pending = (asks ? pendingIn(state) : []).filter(
-    ([, { toolCallId, toolName }]) => message.calls.get(toolCallId)?.chunk["toolName"] === toolName,
-  );
+  const pending = (asks ? pendingIn(state) : []).filter(([, call]) => {
+    const known = message.calls.get(call.toolCallId);
+    return known
+      ? known.chunk["toolName"] === call.toolName
+      : state.forkedFrom && call.stream === stream;
+  });
   const isSettling = pending.some(([id]) => decisions.some(({ approval }) => approval.id === id));
   const isBusy =
     open.length > pending.length && state.pendingOperations.some(({ kind }) => WORK.has(kind));

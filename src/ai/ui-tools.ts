@@ -56,13 +56,13 @@ const PREVIEW_CHARS_PER_MS = 16;
 
 /** Writes the outcome of one tool call to the UI stream, from the tool's step. */
 export class ToolOutputWriter {
-  readonly #stream: string;
+  readonly stream: string;
   readonly #call: object;
   #firstPreviewAt: number | null = null;
   #writtenChars = 0;
 
   constructor(stream: string, call: object) {
-    this.#stream = stream;
+    this.stream = stream;
     this.#call = call;
   }
 
@@ -96,8 +96,9 @@ export class ToolOutputWriter {
     try {
       const json = JSON.stringify({ ...chunk, ...this.#call });
       this.#writtenChars += json.length;
-      await step.stream(this.#stream).write(JSON.parse(json));
+      await step.stream(this.stream).write(JSON.parse(json));
     } catch (error) {
+      if (step.abortSignal.aborted) return;
       // The tool has had its effect and must not be retried for this. The next model step writes what the model reads instead.
       step.logger.warn(caught(error), "cannot write the output of a tool to the stream");
     }

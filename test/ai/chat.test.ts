@@ -1,8 +1,8 @@
 /** Goal: a chat survives whatever its user does. Method: the SDK's own client talks to the guide's routes, with restarts in between. */
 import type { UIMessage } from "ai";
-import { NonRetryableError } from "raftwork";
+import { defineWorkflow, NonRetryableError, StepFailedError } from "raftwork";
 import { approvalResponse, closeToolCalls, uiResponse } from "raftwork/ai";
-import { scriptedModel, TestCluster } from "raftwork/testing";
+import { scriptedModel, TestCluster, TestRuntime } from "raftwork/testing";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { deferred } from "../support/promises.ts";
 import {
@@ -13,6 +13,7 @@ import {
   recording,
   routes,
   stream,
+  support,
   textOf,
 } from "./support/chat.ts";
 import { SDKS, type Sdk, USAGE } from "./support/sdks.ts";
@@ -122,6 +123,10 @@ describe.each(SDKS)("$name", (sdk) => {
         ...(action === "terminate" ? [] : [CLOSED]),
         "Hello there.",
       ]);
+      for (const message of [closeToolCalls(page.messages)[1], ...saved.slice(0, -1)])
+        expect(message?.parts[2]).toMatchObject({
+          errorText: expect.stringContaining("did not run"),
+        });
       await sdk.ai.validateUIMessages({ messages: [...saved, ...closeToolCalls(page.messages)] });
     },
   );
@@ -137,6 +142,98 @@ describe.each(SDKS)("$name", (sdk) => {
     await runtime.restart();
     await page.sendMessage({ text: "hello" });
     expect(page.screen).toBe("Hello there.");
+  });
+
+  test("an approved call that is stopped has an unknown result, and causes no warning", async () => {
+    const [started, result] = [deferred(), deferred<string>()];
+    const execute = () => {
+      started.resolve();
+      return result.promise;
+    };
+    const { page, stop, saved, logs, reload } = await openChat(sdk, (ai, generate) =>
+      generate({
+        tools: ai.tools({ refund: { ...recording([]), execute } }, { approval: { refund: true } }),
+      }),
+    );
+    await page.sendMessage({ text: "refund" });
+    await Promise.all([page.decide(true), started.promise.then(stop)]);
+    result.resolve("late");
+    for (const message of [(await reload()).lastMessage, saved[0]])
+      expect(message?.parts[2]).toMatchObject({ errorText: expect.stringContaining("unknown") });
+    expect(logs.filter(({ message }) => message.includes("cannot write"))).toEqual([]);
+  });
+
+  test("stopped text is stored as done, and an answer that never began is not stored", async () => {
+    let model = pausing("Tea", () => NEVER);
+    const { page, stop, saved } = await openChat(sdk, (ai, generate) =>
+      generate({ model: ai.model(model, { stream }) }),
+    );
+    await Promise.all([page.sendMessage({ text: "?" }), page.shows("Tea").then(stop)]);
+    model = scriptedModel(() => Promise.reject(new NonRetryableError("wrong key")));
+    await page.sendMessage({ text: "?" });
+    expect(saved).toMatchObject([{ parts: [{}, { text: "Tea", state: "done" }] }]);
+  });
+
+  test.each([true, false])(
+    "a fork of a run that was stopped at an approval asks the page (approved: %s)",
+    async (approved) => {
+      const paid: unknown[] = [];
+      const { page, runtime, run, stop, saved } = await openChat(sdk, refunding(paid));
+      await page.sendMessage({ text: "refund" });
+      await stop();
+      const forked = openPage(sdk, routes(runtime, [await run().fork()]).fetch);
+      await Promise.race([forked.resumeStream(), runtime.sleep("1m")]);
+      expect(forked.screen).toBe("<refund approval-requested>");
+      await runtime.restart();
+      await forked.decide(approved);
+      const result = approved ? '["done"]' : '[{"refused":"why"}]';
+      expect(forked.screen).toBe(`<refund output-${approved ? "available" : "denied"}>${result}`);
+      // Providers reject a conversation that has one call twice.
+      expect(closeToolCalls(saved).map(textOf)).toEqual([
+        "Wait.",
+        `<refund output-available>${result}`,
+      ]);
+      expect(paid).toHaveLength(Number(approved));
+    },
+  );
+
+  test("a fork does not show a call again that its source has completed", async () => {
+    const { page, runtime, run, saved } = await openChat(sdk, refunding());
+    await page.sendMessage({ text: "refund" });
+    runtime.mockStep("model", () => Promise.reject(new NonRetryableError("wrong key")));
+    await page.decide(true);
+    runtime.mockStep("model", () => ({ text: "Paid." }));
+    await (await run().fork()).waitForCompletion();
+    expect(saved.map(textOf)).toEqual(["Wait.<refund output-available>", "Paid."]);
+  });
+
+  test("the reference's fallback model repeats no tool", async () => {
+    const paid: unknown[] = [];
+    const main = scriptedModel((call) =>
+      call.prompt.length > 1 ? Promise.reject(new NonRetryableError("wrong key")) : support(call),
+    );
+    const { page, runtime } = await openChat(sdk, (ai, generate, ctx) => {
+      const backup = ai.model(scriptedModel(support), { stream, name: "fallback" });
+      const model = sdk.ai.wrapLanguageModel({
+        model: ai.model(main, { stream }),
+        middleware: {
+          async wrapGenerate({ doGenerate, params }) {
+            try {
+              return await doGenerate();
+            } catch (error) {
+              if (!(error instanceof StepFailedError)) throw error;
+              return backup.doGenerate(params);
+            }
+          },
+        },
+      });
+      return refunding(paid)(ai, (options) => generate({ ...options, model }), ctx);
+    });
+    await page.sendMessage({ text: "refund; refund" });
+    await page.decide(true);
+    await runtime.restart();
+    await page.decide(true);
+    expect([page.screen, paid.length]).toEqual([`Wait.<refund output-available>${REFUNDED}`, 2]);
   });
 
   test("without the option the response stays open until a signal decides", async () => {
@@ -362,4 +459,28 @@ test("an ended run keeps its own variable named approvals", async () => {
   );
   await page.sendMessage({ text: "?" });
   expect(await run().describe()).toMatchObject({ status: "completed", variables: { approvals } });
+});
+
+test("the reader of the streams guide keeps earlier steps' text when a restart repeats a step", async () => {
+  const letter = defineWorkflow({ name: "letter", version: 1 }, async (ctx) => {
+    await ctx.step("greet", (step) => step.stream("words").write("Dear Ada,"));
+    await ctx.step("write", async (step) => {
+      await step.stream("words").write(" hello");
+      await (step.attempt === 1 ? NEVER : step.stream("words").write(" again."));
+    });
+  });
+  await using runtime = await TestRuntime.open({ workflows: [letter], stepGrace: "2ms" });
+  const run = await runtime.startWorkflow(letter);
+  let parts: { step: string; chunk: string }[] = [];
+  const read = async (from: number, through?: number): Promise<string> => {
+    for await (const part of run.stream<string>("words", { from })) {
+      if (part.type === "chunk") parts.push(part);
+      else parts = parts.filter(({ step }) => step !== part.step);
+      if (part.offset === through) break;
+    }
+    return parts.map(({ chunk }) => chunk).join("");
+  };
+  expect(await read(0, 1)).toBe("Dear Ada, hello");
+  await runtime.restart();
+  expect(await read(2)).toBe("Dear Ada, hello again.");
 });

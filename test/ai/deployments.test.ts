@@ -1,17 +1,22 @@
 /** Goal: open chats survive a change of their tools, and no tool runs with an input that was not approved. Method: restarts with other code. */
+import { randomUUID } from "node:crypto";
 import type { ToolSet } from "ai";
-import type { ToolStep } from "raftwork/ai";
-import { scriptedModel } from "raftwork/testing";
+import { closeToolCalls, type ToolStep } from "raftwork/ai";
+import { scriptedModel, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { deferred } from "../support/promises.ts";
 import { IS_FULL } from "../support/suite.ts";
-import { type Agent, openChat, recording, stream, support } from "./support/chat.ts";
-import { MODES, SDKS } from "./support/sdks.ts";
+import { type Agent, chatWorkflow, openChat, recording, stream, support } from "./support/chat.ts";
+import { MODES, SDKS, type Sdk } from "./support/sdks.ts";
 
 const GATED = { approval: { refund: true } };
 const REASON = { reason: z.string() };
 const currency = (name: string) => ({ currency: z.string().default(name) });
+const RANDOM = { id: z.string().default(() => randomUUID()) };
+const over = (limit: number) => ({
+  approval: { refund: true, lookup: ({ amount }: { amount: number }) => amount > limit },
+});
 
 function having(tools: ToolSet, options: object = GATED): Agent {
   return (ai, generate) => generate({ tools: ai.tools(tools, options) });
@@ -25,7 +30,7 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
       const code =
         (name: string): Agent =>
         (ai, generate, ctx) => {
-          const tool = recording(paid, currency(name));
+          const tool = recording(paid, { ...RANDOM, ...currency(name) });
           const execute = (input: { amount: number }) => ctx.step("pay", () => tool.execute(input));
           return having(
             { refund: "refund" in steps ? { ...tool, execute } : tool },
@@ -41,7 +46,10 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
       expect([page.requests, paid]).toMatchObject([[{ input }], []]);
       await runtime.restart();
       await page.decide(true);
-      expect([page.screen, paid]).toEqual(['Wait.<refund output-available>["done"]', [input]]);
+      expect([page.screen, paid]).toEqual([
+        'Wait.<refund output-available>["done"]',
+        [{ ...input, id: expect.any(String) }],
+      ]);
       expect(saved[0]?.parts[2]).toMatchObject({ input });
     },
   );
@@ -70,6 +78,82 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
       expect(keys).toHaveLength(1);
       await page.decide(true);
       expect(keys).toEqual([keys[0], keys[0]]);
+    },
+  );
+
+  test.each(["denial", "stop"])(
+    "after a %s of its second request, a call that was in flight may have run",
+    async (action) => {
+      const started = deferred();
+      const execute = () => new Promise(() => started.resolve());
+      const code = (name: string) =>
+        having({ refund: { ...recording([], currency(name)), execute } });
+      const { page, deploy, run, reload, stop, saved } = await openChat(sdk, code("EUR"));
+      await page.sendMessage({ text: "refund" });
+      await Promise.all([page.decide(true), started.promise.then(() => deploy(code("USD")))]);
+      const other = await reload();
+      const raftwork = { mayHaveRun: true };
+      expect(other.requests).toMatchObject([{ callProviderMetadata: { raftwork } }]);
+      const { variables } = await run().describe();
+      expect(Object.values(variables["approvals"] as object)).toMatchObject([raftwork]);
+      expect(JSON.stringify(closeToolCalls([...other.messages, { parts: [] }]))).toContain(
+        "unknown",
+      );
+      if (action === "stop") await stop();
+      await other.decide(false);
+      const errorText = expect.stringMatching(action === "stop" ? /unknown/ : /may have run.*why/);
+      expect([other.lastMessage?.parts[2], saved[0]?.parts[2]]).toMatchObject([
+        { errorText },
+        { errorText },
+      ]);
+      if (action === "denial") expect(other.screen).toContain("may have run");
+    },
+  );
+
+  test.each([
+    { before: 10, after: 100 },
+    { before: 100, after: 10 },
+  ])(
+    "calls replay after the threshold of a function moves from $before to $after",
+    async ({ before, after }) => {
+      const inputs: unknown[] = [];
+      const tools = { refund: recording([]), lookup: recording(inputs) };
+      const { page, deploy } = await openChat(sdk, having(tools, over(before)));
+      await page.sendMessage({ text: "lookup refund" });
+      await deploy(having(tools, over(after)));
+      await page.decide(...(before === 10 ? [true, true] : [true]));
+      expect(page.screen).toContain('["done","done"]');
+      expect(inputs).toHaveLength(1);
+    },
+  );
+
+  test.each([
+    { reads: "spent", isStep: false, text: "pay pay pay", asked: 2 },
+    { reads: "usage", isStep: false, text: "pay", asked: 1 },
+    { reads: "sum", isStep: false, text: "pay; refund; pay; pay", asked: 1 },
+    { reads: "sum", isStep: true, text: "pay; refund; pay; pay", asked: 1 },
+  ] as const)(
+    "an approval function reads $reads as the workflow has it (step: $isStep)",
+    async ({ reads, isStep, text, asked }) => {
+      const { page, runtime } = await openChat(sdk, (ai, generate, ctx) => {
+        let [spent, sum] = [0, 0];
+        const gates = {
+          spent: () => spent + 50 > 80,
+          usage: () => ai.usage.totalTokens > 0,
+          sum: () => (sum += 50) > 120,
+        };
+        const pay = { ...recording([]), execute: () => (spent += 50) };
+        const options = {
+          approval: { refund: true, pay: gates[reads] },
+          steps: { pay: isStep && {} },
+        };
+        return having({ pay, refund: recording([]) }, options)(ai, generate, ctx);
+      });
+      await page.sendMessage({ text });
+      await runtime.restart();
+      if (reads === "sum") await page.decide(true);
+      expect(page.requests).toHaveLength(asked);
+      expect(page.screen.match(/<pay/g)?.length).toBe(text.match(/pay/g)?.length);
     },
   );
 
@@ -236,4 +320,46 @@ describe.each(IS_FULL ? MODES : SDKS)("$name", (sdk) => {
     await page.decide(true);
     expect(page.screen).toContain('["done","done","done","done"]');
   });
+});
+
+const [sdk] = SDKS as [Sdk];
+
+test.each([
+  { name: "a random id", next: (): unknown => randomUUID() },
+  { name: "a date", next: () => new Date() },
+  { name: "the time in seconds", next: () => Math.floor(Date.now() / 1000) },
+])("a default that is $name needs one approval across a restart", async ({ next }) => {
+  const paid: unknown[] = [];
+  const code = (value: () => unknown) =>
+    having({ refund: recording(paid, { meta: z.unknown().default(() => [{ at: value() }]) }) });
+  // The value at the request is one that has passed.
+  const { page, deploy } = await openChat(
+    sdk,
+    code(() => 1),
+  );
+  await page.sendMessage({ text: "refund" });
+  await deploy(code(next));
+  await page.decide(true);
+  expect([page.requests, paid.length]).toEqual([[], 1]);
+});
+
+test("a call whose input keeps changing fails after its third approval", async () => {
+  const paid: unknown[] = [];
+  const code = (name: string) => having({ refund: recording(paid, currency(name)) });
+  const { page, deploy } = await openChat(sdk, code("EUR"));
+  await page.sendMessage({ text: "refund" });
+  for (const name of ["USD", "GBP", "CHF"]) {
+    await deploy(code(name));
+    await page.decide(true);
+  }
+  expect([page.screen, paid]).toEqual([expect.stringContaining("did not run"), []]);
+});
+
+test("a run that a waiting schema blocks names the tool", async () => {
+  const inputSchema = z.object({}).refine(() => new Promise((done) => setTimeout(done, 20, true)));
+  const agent = having({ refund: { ...recording([]), inputSchema } }, {});
+  await using runtime = await TestRuntime.open({ workflows: [chatWorkflow(sdk, agent, [])] });
+  const parts = [{ type: "text", text: "refund" }];
+  const run = await runtime.startWorkflow("chat", [{ role: "user", parts }]);
+  await expect(run.waitForCompletion()).rejects.toThrow(/not a context call.*schema.*"refund"/);
 });

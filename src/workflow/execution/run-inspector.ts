@@ -92,19 +92,24 @@ export class RunInspector {
       lastCall: this.lastCall,
       thrown: thrown && { ...thrown, ...describeThrown(thrown.error) },
     });
-    return AgentSupport.withTools(this.#executor, error);
+    return AgentSupport.withTools(this.#executor, error, "was changed or removed");
   }
 
   /** Builds the error for a function that awaits something that cannot be replayed. */
   nonDurableAwait(): NonDurableAwaitError {
     const { run, operations, call } = this.#executor;
-    return new NonDurableAwaitError({
+    const error = new NonDurableAwaitError({
       workflowId: run.workflowId,
       lastKey: operations.lastKey,
       lastCall: this.lastCall,
       definition: `${run.workflowName} version ${run.workflowVersion}`,
       definedAt: describeCallSite(definitionSites.get(call.fn) ?? null),
     });
+    return AgentSupport.withTools(
+      this.#executor,
+      error,
+      "waits in its schema or elsewhere outside a step",
+    );
   }
 
   /** Called after a turn. Returns the waits that nothing has awaited so far, or warns of them if the run ends without a failure. */

@@ -3,6 +3,7 @@
  *
  *   node left-approvals.mjs <package of a release> <data directory>
  */
+import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
@@ -11,7 +12,7 @@ import * as ai6 from "ai-6";
 import { z } from "zod";
 
 const SDKS = { "ai 7": ai7, "ai 6": ai6 };
-const CASES = ["approve", "deny", "stop", "default", "field"];
+const CASES = ["approve", "deny", "stop", "default", "field", "random"];
 
 /** Calls `lookup` and `refund` twice, and then reports the results. */
 const model = {
@@ -56,7 +57,11 @@ export function agentOf({ defineWorkflow, durable }, isChanged) {
     const currency = (isChanged && changes[name]) || z.string().default("EUR");
     const ai = durable(ctx);
     const lookup = { inputSchema: z.object({}), execute: () => (isChanged ? "again" : "found") };
-    const refund = { inputSchema: z.object({ currency }), execute: (input) => input.currency };
+    const random = name === "random" && { id: z.string().default(() => randomUUID()) };
+    const refund = {
+      inputSchema: z.object({ currency, ...random }),
+      execute: (input) => input.currency,
+    };
     const { text } = await SDKS[sdk].generateText({
       model: ai.model(model, { stream: "answer" }),
       tools: ai.tools({ lookup, refund }, { approval: { refund: true } }),

@@ -72,12 +72,12 @@ export class AgentSupport {
     this.#calledTools = [...new Set([...names, ...this.#calledTools])].slice(0, NAMED_TOOLS_MAX);
   }
 
-  /** Adds the called tools to the error of a run that has diverged. Operation keys do not show them: the SDK skips a call that it rejects. */
-  static withTools<E extends Error>(executor: RunExecutor, error: E): E {
+  /** Adds the called tools to the error of a blocked run. Operation keys do not show them: the SDK skips a call that it rejects. */
+  static withTools<E extends Error>(executor: RunExecutor, error: E, cause: string): E {
     const support = byExecutor.get(executor);
     if (support === undefined || support.#calledTools.length === 0) return error;
     const names = support.#calledTools.map(describeValue).join(", ");
-    error.message += `. Check whether a tool that its agent has called was changed or removed: ${names}`;
+    error.message += `. Check whether a tool that its agent has called ${cause}: ${names}`;
     return error;
   }
 

@@ -9,12 +9,12 @@ import { durable } from "raftwork/ai";
 import { recordHistory, type replayHistory } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { silentLogger } from "../../src/util/logger.ts";
-import { buildRelease } from "../released/releases.ts";
+import { openPage, routes } from "../ai/support/chat.ts";
+import { SDKS } from "../ai/support/sdks.ts";
 import { temporaryDirectory } from "../support/directories.ts";
-import { openPage, routes } from "./support/chat.ts";
-import { SDKS } from "./support/sdks.ts";
+import { buildRelease } from "./releases.ts";
 
-const PROGRAM = new URL("support/left-approvals.mjs", import.meta.url);
+const PROGRAM = new URL("../ai/support/left-approvals.mjs", import.meta.url);
 const { agentOf, load } = (await import(PROGRAM.href)) as {
   agentOf: (build: object, isChanged: boolean) => AnyWorkflow;
   load: (build: string) => Promise<{ replayHistory: typeof replayHistory }>;
@@ -22,6 +22,7 @@ const { agentOf, load } = (await import(PROGRAM.href)) as {
 
 const ENDINGS = {
   approve: /<refund output-available>\["found","EUR","EUR"]$/,
+  random: /<refund output-available>\["found","EUR","EUR"]$/,
   deny: /<refund output-denied>\["found","EUR",{"refused":"why"}]$/,
   stop: /^Wait.<lookup output-available>(<refund output-error>){2}$/,
   default: /(<refund output-error>){2}\["found","[^"]*changed or removed/,
@@ -45,9 +46,9 @@ test("a page decides the approvals that 89263839 left open", async () => {
       await page.decide(true, name !== "deny");
       expect(page.screen).toMatch(ending);
       const history = await recordHistory(run().history());
-      expect((await release.replayHistory(agentOf(release, false), history)).mismatches).toEqual(
-        [],
-      );
+      const { mismatches } = await release.replayHistory(agentOf(release, false), history);
+      // A random default differs in every replay.
+      expect(mismatches.filter(({ path }) => !path.endsWith(".input.id"))).toEqual([]);
     }
     const { blockedBy } = await runtime.getRun(`${sdk.name}, field`).describe();
     expect(blockedBy).toContain('"refund"');
