@@ -269,6 +269,7 @@ describeModes(MODES, (mode, test) => {
       limits: { concurrency: 5 },
       areLimitsSet: true,
       keys: [{ key: null, waiting: 7, running: 5 }],
+      steps: { name: "three", waiting: 0, running: 0, limits: null, keys: [], keyCount: 0 },
     });
     await queue.update(null);
     expect((await queue.describe()).limits).toEqual({ concurrency: 3 });
