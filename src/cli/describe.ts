@@ -112,8 +112,8 @@ function detailLines(run: RunAnswer, screen: Screen): string[] {
     return `  ${wait.nodeName}${count} ${graphWaitText(wait, asOf.time)}`;
   });
   const requests = approvals.map(
-    ({ id, toolName, input }) =>
-      `  Request ${id}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`,
+    ({ id, toolName, input, mayHaveRun }) =>
+      `  Request ${id}${mayHaveRun ? " (an earlier attempt may have run)" : ""}: ${toolName} ${input === undefined ? "" : JSON.stringify(input)}`,
   );
   const parked = run.pendingOperations.flatMap(({ key, parked: one }) =>
     one === undefined

@@ -99,6 +99,8 @@ export interface ApprovalAnswer {
   readonly toolName: string;
   /** Absent if values are hidden, and in lists if it exceeds 1 KiB. */
   readonly input?: Value | undefined;
+  /** Present if an earlier attempt of the call may have had its effect. */
+  readonly mayHaveRun?: true | undefined;
 }
 
 /** A declared signal that a run waits for. Its queries, updates and promises have the same form. */

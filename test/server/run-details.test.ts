@@ -253,6 +253,19 @@ test.each([undefined, "mayI"])(
   },
 );
 
+test("an approval request says that an earlier attempt may have run", async () => {
+  const call = { toolName: "refund", toolCallId: "call-1", input: {}, mayHaveRun: true };
+  const again = defineWorkflow({ name: "again", version: 1 }, async (ctx) => {
+    await ctx.replicatedVar("approvals", { [ctx.uuid()]: call });
+    await ctx.waitForSignal("approval");
+  });
+  const run = await served.runtime.startWorkflow(served.runtime.registerWorkflow(again));
+  await expect
+    .poll(() => describeRun(run.workflowId))
+    .toMatchObject({ approvals: [{ mayHaveRun: true }] });
+  await run.terminate();
+});
+
 test("awaited signals come with their schemas, and another variable called approvals is no request", async () => {
   await start("vote", "vote");
   await expect

@@ -58,7 +58,8 @@ interface ApprovalProps {
 }
 
 /** Asks whether an agent may call a tool. */
-export function ApprovalCard({ run, approval: { id, toolName, input }, isListed }: ApprovalProps) {
+export function ApprovalCard({ run, approval, isListed }: ApprovalProps) {
+  const { id, toolName, input, mayHaveRun } = approval;
   const reason = useRef<HTMLInputElement>(null);
   const { answer, outcome, isSent } = useAnswer(run);
   const isHidden = me.value?.areValuesHidden === true;
@@ -82,7 +83,7 @@ export function ApprovalCard({ run, approval: { id, toolName, input }, isListed 
         ) : (
           "it"
         )}{" "}
-        call {toolName}?
+        call {toolName}?{mayHaveRun && " An earlier attempt may have run."}
       </p>
       {input === undefined ? (
         <span class="hint">

@@ -168,7 +168,14 @@ const rowEntries = {
     }),
   ),
   approvals: v.optional(
-    v.array(v.object({ id: v.string(), toolName: v.string(), input: v.optional(value) })),
+    v.array(
+      v.object({
+        id: v.string(),
+        toolName: v.string(),
+        input: v.optional(value),
+        mayHaveRun: v.optional(v.literal(true)),
+      }),
+    ),
   ),
   isHeld: v.optional(v.literal(true)),
   isEvicted: v.optional(v.literal(true)),

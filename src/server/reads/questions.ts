@@ -44,7 +44,8 @@ export function approvalsIn(payload: Uint8Array | undefined, view: ValueView): A
   if (!v.is(pendingApprovals, pending)) return [];
   return Object.entries(pending).map(([id, call]) => {
     const input = shownValue(call.input ?? null, view);
-    return { id, toolName: call.toolName, ...(input === undefined ? null : { input }) };
+    const earlier = "mayHaveRun" in call ? { mayHaveRun: true as const } : null;
+    return { id, toolName: call.toolName, ...earlier, ...(input === undefined ? null : { input }) };
   });
 }
 
