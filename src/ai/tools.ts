@@ -58,7 +58,8 @@ interface Refusal {
 const ATTEMPTS_DEFAULT = 3;
 /** A call whose input has changed after this many approvals fails. */
 const APPROVALS_MAX = 3;
-const REPEATABLE: StepOptions = { semantics: "atLeastOnce" };
+/** Options of the steps that call no service, whatever `stepDefaults` say. */
+const REPEATABLE: StepOptions = { semantics: "atLeastOnce", queue: [] };
 /** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
 const REFUSED_AGAIN = "An earlier attempt of this call may have run. Repeating it was refused:";

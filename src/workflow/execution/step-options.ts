@@ -158,7 +158,8 @@ function parseSettings(options: StepOptions, field: string, own?: StepOptions): 
         : oneOf<"try" | "wait">(`${field}.cancellation`, cancellation, ["try", "wait"]),
     runOn: checkRunOn(options.runOn, `${field}.runOn`),
     queues: checkStepQueues(options.queue, `${field}.queue`),
-    queueKey: options.queueKey === undefined ? "" : checkQueueKey(options, `${field}.queueKey`),
+    queueKey:
+      options.queueKey === undefined ? "" : checkQueueKey(options, `${field}.queueKey`, own),
     priority: checkPriority(options.priority, `${field}.priority`),
   };
 }
@@ -167,9 +168,15 @@ function policyOf(retry: StepOptions["retry"], field: string): ResolvedRetryPoli
   return retry === undefined ? DEFAULT_POLICY : resolveRetryPolicy(retry, `${field}.retry`);
 }
 
-function checkQueueKey({ queue = [], queueKey = "" }: StepOptions, field: string): string {
+function checkQueueKey(
+  { queue = [], queueKey = "" }: StepOptions,
+  field: string,
+  own?: StepOptions,
+): string {
   assertWellFormed(queueKey, field);
   if ([queue].flat().length > 0) return queueKey;
+  // With `queue: []`, a step leaves the queue of its defaults, and so their key.
+  if (own !== undefined && own.queueKey === undefined) return "";
   const expected = "omitted for a step without a queue";
   throw new InvalidArgumentError({ field, expected, found: describeValue(queueKey) });
 }
