@@ -175,6 +175,20 @@ describe("the rate of a key", () => {
     },
   );
 
+  test.each(["cancel", "terminate"] as const)(
+    "is not used up by the steps that wait at a %s",
+    async (end) => {
+      const world = await open({ nodes: ["n1"] });
+      const options = { queue: { ...rated, concurrency: 1 }, queueKey: "a" };
+      const run = await world.start({ ...options, count: 5, ms: 1000 });
+      await world.cluster.advance(100);
+      await world.cluster.wait(run[end]());
+      await world.start(options);
+      await world.ends();
+      expect(windows(world, "a")).toEqual([0, 0]);
+    },
+  );
+
   test("is not used up by a node that cannot run the step", async () => {
     const world = await open();
     const { cluster } = world;

@@ -213,6 +213,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       this.maybeDispatch(slot, executor);
       return;
     }
+    for (const { key } of work.released) this.#leaveQueue(slot.tasks.get(key));
     for (const operation of work.released) this.#release(slot, operation);
     for (const { key } of work.stopped) slot.tasks.get(key)?.stop?.();
     if (executor.operations.cancelledChildren !== null) this.#cancelChildren(slot, executor);
@@ -512,7 +513,13 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     if (slot.tasks.size === 0) return;
     const tasks = [...slot.tasks.values()];
     slot.tasks.clear();
+    for (const task of tasks) this.#leaveQueue(task);
     for (const task of tasks) task.abandon(reason);
+  }
+
+  /** Called before several tasks are abandoned. A waiting step would get the capacity of a running one, and count towards a rate. */
+  #leaveQueue(task: Task | undefined): void {
+    if (task?.placement?.isWaiting) this.workers.leave(task.placement);
   }
 
   #due(timer: Timer): void {
