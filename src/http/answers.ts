@@ -20,9 +20,11 @@ import type {
 } from "../api/description.ts";
 import type { RunMatch } from "../util/search-text.ts";
 import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
+import type { QueueAnswer, StepQueueAnswer } from "./queues.ts";
 
 export type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
 export type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../view/fork-preview.ts";
+export type * from "./queues.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
@@ -502,49 +504,6 @@ export interface ProblemAnswer {
   readonly failure?: ExactFailure | undefined;
 }
 
-// Queues of runs.
-
-/** Limits of a queue. An absent field means no limit. */
-export interface QueueLimitsAnswer {
-  readonly concurrency?: number | undefined;
-  /** `per` is in ms, or a string such as "1m". */
-  readonly rate?: { readonly limit: number; readonly per: number | string } | undefined;
-  /** Limits for the runs or steps that share a `queueKey`. */
-  readonly perKey?: Omit<QueueLimitsAnswer, "perKey"> | undefined;
-}
-
-/** `GET /queues/{name}`. */
-export interface QueueAnswer {
-  readonly name: string;
-  /** False if no workflow on the answering node uses the queue. It can still be paused before a deployment. */
-  readonly isDefined: boolean;
-  /** No run starts while the queue is paused. */
-  readonly isPaused: boolean;
-  /** Number of runs waiting to start. */
-  readonly waiting: number;
-  /** Number of runs that have started and not ended. */
-  readonly running: number;
-  /** Null if the answering node knows no limits for the queue. */
-  readonly limits: QueueLimitsAnswer | null;
-  /** True if the limits were set at run time, false if they come from the code. */
-  readonly areLimitsSet: boolean;
-  /** Counts by queue key (`key` is null for runs without one); null if there are more than 100 keys. */
-  readonly keys:
-    | readonly {
-        readonly key: string | null;
-        readonly waiting: number;
-        readonly running: number;
-      }[]
-    | null;
-  /** The steps that use the queue, with their 100 longest keys; null if the leader did not report them. */
-  readonly steps?: StepQueueAnswer | null | undefined;
-  /**
-   * Only with `?workflowId=`: the estimated position of that run, from 1. Null if it is not ready to start in this queue, or if the cluster
-   * has more than 200,000 open runs.
-   */
-  readonly position?: number | null | undefined;
-}
-
 /** `GET /queues`: the queues that are defined or have runs or settings, by name. */
 export interface QueuesAnswer {
   readonly asOf: AsOf;
@@ -556,13 +515,6 @@ export interface QueuesAnswer {
   })[];
   /** The 100 queues with the most waiting steps, each with its ten longest keys; null if the leader did not report them. */
   readonly stepQueues?: readonly StepQueueAnswer[] | null | undefined;
-}
-
-/** The steps that wait or run in a queue. */
-export interface StepQueueAnswer
-  extends Pick<QueueAnswer, "name" | "waiting" | "running" | "limits"> {
-  readonly keys: NonNullable<QueueAnswer["keys"]>;
-  readonly keyCount: number;
 }
 
 // Schedules.
