@@ -15,6 +15,8 @@ const FUNCTION_LINES_MAX = 70;
 const PARAMETERS_MAX = 4;
 /** Limits and rare cases that would make a page longer belong in docs/reference. */
 const PROSE_WORDS_MAX = 1200;
+/** A newcomer reads the whole page. A special case belongs in a comment of the code that handles it. */
+const ARCHITECTURE_WORDS_MAX = 2000;
 /** Reference pages that were released under docs/guide. */
 const REFERENCE_IN_GUIDE = ["options", "coming-from"].map((name) => `docs/guide/${name}.md`);
 
@@ -386,6 +388,13 @@ describe("documents", () => {
       .map((path) => ({ path, words: proseWords(read(path)) }))
       .filter(({ words }) => words > PROSE_WORDS_MAX);
     expect(long).toEqual([]);
+  });
+
+  test(`docs/internals/ARCHITECTURE.md has under ${ARCHITECTURE_WORDS_MAX} words, and names files that exist`, () => {
+    const text = read("docs/internals/ARCHITECTURE.md");
+    expect(text.trim().split(/\s+/).length).toBeLessThan(ARCHITECTURE_WORDS_MAX);
+    const paths = [...text.matchAll(/`([\w/-]+\.ts)`/g)].map(([, path]) => `src/${path}`);
+    expect(paths.filter((path) => !existsSync(join(root, path)))).toEqual([]);
   });
 
   test("docs/internals/MAP.md names files and functions that exist", () => {
