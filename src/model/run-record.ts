@@ -547,7 +547,7 @@ export const RUN_FLAGS = {
   hasParent: 4,
   /** It has search attributes: there is a row under `attributes/`. */
   hasAttributes: 8,
-  /** It holds requests: there are rows under `held/`. */
+  /** Requests are retained with the run: it has rows under `held/`. */
   holdsRequests: 16,
   /** Its steps have written to streams: there are rows under the keys of stream-commands.ts. */
   hasStreams: 32,

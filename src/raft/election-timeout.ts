@@ -2,6 +2,9 @@
  * Adaptive election timeout: three times the longest silence of a live leader in the last windows. On a quiet machine it equals the
  * configured timeout; it grows when nodes wait for processors or are far apart.
  *
+ * With the defaults of replica/options.ts, followers replace an unresponsive leader after 8 to 16 ticks (120 to 240 ms). A silence is
+ * remembered for 30 to 60 s, and raises the timeout to at most 128 ticks (1.92 s). Large entries can raise it too (`entryDelayTicks`).
+ *
  * Invariants: never below the configured timeout, which leaders rely on without being told; never above the maximum.
  */
 import { NO_PEER, type PeerId } from "./types.ts";

@@ -3,7 +3,10 @@
  *
  * It advances with the monotonic clock from the newest batch that this node has received, slews towards the wall clock by at most 500 ppm,
  * and jumps to a wall clock that is far ahead. A jump cannot be undone once a batch carries it, so a wall clock far ahead of the reference
- * is not followed. Invariants: readings run backwards only in `correct`, and no reading is below the time of an observed batch.
+ * is not followed. The reference is the time of most voters, or of the database, so a leader with a wrong clock does no harm while it
+ * transfers leadership.
+ *
+ * Invariants: readings run backwards only in `correct`, and no reading is below the time of an observed batch.
  */
 import type { Scheduler } from "../util/scheduler.ts";
 

@@ -30,7 +30,7 @@ class WaitingList<T> {
   }
 }
 
-/** Responses for the core, held until the sink has applied their entries. */
+/** Responses for the core, deferred until the sink has applied their entries. */
 export class OutstandingApplies extends WaitingList<Message> {}
 
 /** Callers of `flushed`. */

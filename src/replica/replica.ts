@@ -5,6 +5,9 @@
  * A proposal on the leader waits for the next flush, which packs it, appends it in the core and writes it. The core gets the write's
  * response and commits the entry. The sink applies it, and a later save stores the state.
  *
+ * The leader sends an entry to its peers without waiting for its own write, so all nodes write at the same time. A standalone node needs
+ * no code of its own: a group with one voter elects itself, and commits with its own write.
+ *
  * Invariants: the core is never re-entered. Responses that acknowledge a write are sent only after it. Entries reach the
  * sink in index order, each once. A command is appended only in the term in which it was proposed.
  */

@@ -1,6 +1,14 @@
 /**
  * Snapshots of a replica: sending its state (SnapshotSender), receiving another replica's (SnapshotReceiver), and removing the rows that
  * become obsolete.
+ *
+ * 1. When a peer needs entries that the log has trimmed, the leader streams its state in chunks. It first waits until the state on disk
+ *    includes the latest configuration change, and fewer than `snapshotsMax` snapshots are in flight.
+ * 2. The receiver writes the chunks to disk, beside its own state. A snapshot with a higher index or from a later term replaces one in
+ *    progress, and the same one resumes. After `snapshotStallMs` without progress the snapshot is abandoned.
+ * 3. The receiver's Raft core sees the snapshot message only when all rows are durable. If it accepts, the next flush switches to the new
+ *    state (docs/internals/storage.md); otherwise the rows are removed.
+ * 4. The event `snapshotInstalled` makes the apply loop drop its overlay and all executors, load the new state, and replay active runs.
  */
 import { MalformedBytesError, SnapshotFailedError } from "../errors/index.ts";
 import type { RawNode } from "../raft/raw-node.ts";

@@ -11,7 +11,7 @@ import { systemScheduler } from "./scheduler.ts";
 
 /** Windows answers with these codes while another program, such as a virus scanner, has the file open. */
 const HELD_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
-/** Delays before each retry of an operation on a held file, in ms: 5 s in all. */
+/** Delays before each retry of an operation on a file in use, in ms: 5 s in all. */
 const HELD_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
 
 /** Rejects unless the path exists and has the permissions. */
@@ -28,9 +28,9 @@ export const readFile: typeof fs.readFile.__promisify__ = promised("readFile");
 export const realpath: (path: string) => Promise<string> = promisify(
   (fs.realpath as Partial<typeof fs.realpath>).native ?? fs.realpath,
 );
-/** Renames a file or directory. On Windows, retries while it is held. */
+/** Renames a file or directory. On Windows, retries while it is in use. */
 export const rename: typeof fs.rename.__promisify__ = whileHeld(promised("rename"));
-/** Removes a file or directory. On Windows, retries while it is held. */
+/** Removes a file or directory. On Windows, retries while it is in use. */
 export const rm: typeof fs.rm.__promisify__ = whileHeld(promised("rm"));
 /** Returns the metadata of a path. */
 export const stat: typeof fs.stat.__promisify__ = promised("stat");
@@ -77,7 +77,7 @@ export class OpenFile {
   }
 }
 
-/** Calls a blocking rename or removal. On Windows, retries while the file is held. */
+/** Calls a blocking rename or removal. On Windows, retries while the file is in use. */
 export function whileHeldSync(change: () => void): void {
   for (const delayMs of HELD_DELAYS_MS) {
     try {

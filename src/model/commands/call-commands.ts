@@ -228,7 +228,7 @@ export interface ReasonedCall extends CallRef {
 /** Requests cancellation of a run. */
 export interface Cancel extends ReasonedCall {
   readonly type: "Cancel";
-  /** Set by apply: the function has got the events from this seq on only together with the Cancel. @defaultValue none */
+  /** Set by apply: the events from this seq on were deferred, and reach the function only together with the Cancel. @defaultValue none */
   readonly heldFrom?: number | undefined;
 }
 

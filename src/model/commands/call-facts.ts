@@ -1,4 +1,14 @@
-/** What a history records about the call behind an outcome, under the rule `recordsCalls`. */
+/**
+ * Call facts say where in the workflow function an operation was called. Under the rule `recordsCalls` they are stored with its outcome,
+ * because a fork is planned from the history alone:
+ *
+ * - `after` and `follows` tell parallel calls from later ones, and let a fork compare each of its calls with the source run's.
+ * - `undoes`, `isGate` and `afterFailure` say which steps a fork must run again, whatever their names are.
+ * - `RunFail.failedBy`, which the same rule records, decides the fork point.
+ *
+ * The usual facts take four or five bytes. The leader cannot omit them for a call that simply follows the previous event, because it does
+ * not know which event its proposal will follow in the log. For older histories, workflow/calls/fork-guesses.ts estimates the facts.
+ */
 import type { raftwork } from "../../gen/raftwork.js";
 import { choice, flag, text, uint32 } from "../wire/wire.ts";
 

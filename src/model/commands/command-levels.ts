@@ -1,6 +1,8 @@
 /**
  * Command levels let members of different versions work together. Each member advertises the highest level that it supports, and a leader
- * proposes only commands that all members support, so a rolling upgrade stops no old node.
+ * proposes only commands that all members support, so a rolling upgrade stops no old node. A removed member counts as long as it is in the
+ * Raft configuration. A command above the common level waits if the engine issued it, and is refused if a client did. Apply refuses a
+ * member below the common level, so that level never falls.
  *
  * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. A new
  * command, or a new field that changes what apply does, gets the level `COMMAND_LEVEL`, which is raised by 1 after each release.

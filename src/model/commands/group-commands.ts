@@ -26,7 +26,7 @@ export interface RetiredRequest {
   readonly requestId: Uint8Array;
 }
 
-/** Requests held by a run. All are deleted before the last part of its history. */
+/** Requests retained with a run (the rows under `held/`). All are deleted before the last part of its history. */
 export interface HeldRequests {
   readonly workflowId: string;
   readonly runNumber: number;
@@ -47,7 +47,7 @@ export interface Retire {
   readonly requests: readonly RetiredRequest[];
   /** A request is deleted only if it was applied before this machine time, in ms. */
   readonly requestsBefore: number;
-  /** @defaultValue none */
+  /** Requests to delete that were retained with their runs. @defaultValue none */
   readonly held?: readonly HeldRequests[] | undefined;
   /** @defaultValue none */
   readonly kept?: readonly KeptRun[] | undefined;
@@ -61,9 +61,9 @@ interface EndedRunCall extends Pick<RetiredRun, "workflowId" | "runNumber" | "ru
 /** Deletes the next part of an ended run. The called node proposes it until the run is gone. */
 export interface RunDelete extends EndedRunCall {
   readonly type: "RunDelete";
-  /** Ids of requests that the run holds. */
+  /** Ids of requests that are retained with the run. */
   readonly held: readonly Uint8Array[];
-  /** The run holds further requests, so its history stays. @defaultValue false */
+  /** Further requests are retained with the run, so its history stays. @defaultValue false */
   readonly holdsMore?: boolean | undefined;
   /** The call is done when this run is gone. @defaultValue false */
   readonly isLast?: boolean | undefined;

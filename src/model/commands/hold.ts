@@ -1,6 +1,10 @@
 /**
  * The hold of a restored or copied cluster: its rows in the state, and its commands. The old cluster may have continued after the backup,
  * so nothing runs until an operator releases the new one. A hold starts with a restore or with a term, never while steps are dispatched.
+ *
+ * A restore writes the row `hold`, as does EnvironmentSet in a copy of a PostgreSQL database, and ClusterRelease removes it. Meanwhile the
+ * leader starts no step or call to another run, fires no timer, runs no background job, and lets no function but a schedule's end its run.
+ * It still answers updates, so that a program can set up its schedules.
  */
 import { raftwork } from "../../gen/raftwork.js";
 import { HOLD_KEY, MEMBERS_KEY } from "../state/state-keys.ts";

@@ -38,7 +38,10 @@ export interface Members {
   readonly lastReplicaId: number;
   /** The newest of those that left or were replaced, at most {@link REMOVED_MAX}. */
   readonly removed: readonly Member[];
-  /** Ids of the founding nodes that do not vote yet; missing if there are none. Calls wait for them. */
+  /**
+   * Ids of the founding nodes that do not vote yet; missing if there are none. The first batch lists them, and the leader takes them off
+   * as they become voters. No call is proposed until then, because an acknowledged write could be lost with a single node.
+   */
   readonly awaited?: readonly string[] | undefined;
 }
 

@@ -31,7 +31,7 @@ export class RowTail {
   readonly prefix: string;
   readonly #owner: TailOwner;
   readonly #listener: TailListener | undefined;
-  /** Number of the first row that is held. */
+  /** Number of the first row in memory. */
   #first: number;
   #rows: Uint8Array[] = [];
   /** Number of the first row not yet taken for saving. */
@@ -55,7 +55,7 @@ export class RowTail {
     this.#rows.push(row);
   }
 
-  /** Returns the row with this number, if it is held. */
+  /** Returns the row with this number, if it is in memory. */
   row(number: number): Uint8Array | undefined {
     return this.#rows[number - this.#first];
   }
@@ -67,7 +67,7 @@ export class RowTail {
     return isOne ? this.row(number) : undefined;
   }
 
-  /** Iterates over the rows that are held. */
+  /** Iterates over the rows in memory. */
   *rows(): Iterable<{ readonly key: string; readonly value: Uint8Array }> {
     let number = this.#first;
     for (const value of this.#rows) {

@@ -33,7 +33,8 @@
  *
  * The keys of streams are in stream-commands.ts.
  *
- * An ended run is either under `closed/` or under `expiry/`, and a request under `requestTime/` or under `held/`.
+ * An ended run is either under `closed/` or under `expiry/`, and a request under `requestTime/` or under `held/`. That stored name means
+ * "retained with a run", and is unrelated to the row `hold`.
  *
  * Invariants: ids contain no control characters, so U+0000 terminates an id and the keys of two ids never interleave. A number is its
  * count of hex digits followed by those digits, so the strings sort like the numbers. Keys, including their workflow ids, are ordered by

@@ -340,7 +340,7 @@ export class GroupStore implements LogStorage {
     this.#record = record;
   }
 
-  /** Trims through `index` regardless of the trailing limits, except entries that are unsaved or held. Called by NodeStore, between flushes. */
+  /** Trims through `index` regardless of the trailing limits, except entries that are unsaved or retained. Called by NodeStore, between flushes. */
   trimThrough(index: number): void {
     const through = Math.min(index, this.#record.appliedIndex, this.#heldIndex ?? index);
     this.#dropThrough(through);
@@ -418,7 +418,7 @@ const SINGLE_MEMBER_BYTES = 1024 * 1024;
 interface Trailing {
   readonly record: Pick<GroupRecord, "appliedIndex" | "confState">;
   readonly limits: TrailingLimits;
-  /** Entries after this index are retained, up to `catchUpBytes`; null for no hold. */
+  /** Entries after this index are retained, up to `catchUpBytes`; null if no node needs them. */
   readonly heldIndex: number | null;
 }
 

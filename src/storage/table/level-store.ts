@@ -315,7 +315,7 @@ export async function expectUnlocked(database: string, probeDir: string): Promis
   }
 }
 
-/** Returns true if the error means that LevelDB's lock is held. */
+/** Returns true if the error means that LevelDB's lock is taken. */
 export function isLocked(error: unknown): boolean {
   return causeOf(error)?.code === "LEVEL_LOCKED";
 }
@@ -330,7 +330,7 @@ async function linkTo(lock: string, path: string): Promise<void> {
   await symlink(lock, path).catch(() => link(lock, path));
 }
 
-/** Throws if the lock is held. The directory contains no database, so all other errors are ignored. */
+/** Throws if the lock is taken. The directory contains no database, so all other errors are ignored. */
 async function probeLock(directory: string): Promise<void> {
   const { Level } = await loadLevel();
   const probe = new Level(directory, { createIfMissing: false });
