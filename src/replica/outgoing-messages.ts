@@ -5,15 +5,15 @@
  * alone waits briefly, because the commit usually leads to a new entry, which carries the commit index too.
  *
  * Invariants: order per peer is kept. Only messages that the network may lose are dropped, and only if a sent one carries the same
- * information. None waits longer than {@link BUSY_HOLD_MS} while the process can run.
+ * information. None waits longer than {@link BUSY_DEFER_MS} while the process can run.
  */
 import { type Message, NO_MESSAGES } from "../raft/types.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 /** How long a commit notification waits for entries that could carry it, in ms. */
-const HOLD_MS = 1;
+const DEFER_MS = 1;
 /** The same under load, when the next entries take longer to compute. A separate notification would double the messages of a commit. */
-const BUSY_HOLD_MS = 10;
+const BUSY_DEFER_MS = 10;
 
 export interface OutgoingMessagesOptions {
   readonly scheduler: Scheduler;
@@ -62,7 +62,7 @@ export class OutgoingMessages {
     this.#timer = null;
   }
 
-  readonly #sendHeld = (): void => {
+  readonly #sendDeferred = (): void => {
     this.#timer = null;
     this.#send(() => false);
   };
@@ -71,21 +71,21 @@ export class OutgoingMessages {
     const { send, flushSent, scheduler, isBusy } = this.#options;
     this.#hasNew = false;
     let hasSent = false;
-    let isHolding = false;
+    let isDeferring = false;
     for (const [group, messages] of this.#waiting) {
       if (messages.length === 0) continue;
       if (messages.every(mayWait)) {
-        isHolding = true;
+        isDeferring = true;
         continue;
       }
       this.#waiting.set(group, NO_MESSAGES);
       send?.(group, dropSuperseded(messages));
       hasSent = true;
     }
-    if (isHolding) {
+    if (isDeferring) {
       this.#timer ??= scheduler.setTimeout(
-        this.#sendHeld,
-        isBusy?.() === true ? BUSY_HOLD_MS : HOLD_MS,
+        this.#sendDeferred,
+        isBusy?.() === true ? BUSY_DEFER_MS : DEFER_MS,
       );
     } else {
       // A timer that outlived its notification would cut the wait of the next one short.

@@ -205,8 +205,8 @@ interface Transfer {
   quietTicks: number;
 }
 
-/** Retains the log for one peer. */
-interface Hold {
+/** A peer for which the log is retained until it has caught up. */
+interface CatchUp {
   /** The index that the peer has, or will have with its snapshot. The log after it is retained. */
   index: number;
   /** The index at which the peer has caught up; null while the snapshot is in flight. */
@@ -228,7 +228,7 @@ class SnapshotSender<R> {
   readonly #options: ReplicaOptions<R>;
   readonly #onReport: () => void;
   readonly #transfers = new Map<PeerId, Transfer>();
-  readonly #holds = new Map<PeerId, Hold>();
+  readonly #catchUps = new Map<PeerId, CatchUp>();
   readonly #reports: SnapshotReport[] = [];
 
   /** `onReport` is called when {@link takeReports} has a new report. */
@@ -265,8 +265,8 @@ class SnapshotSender<R> {
     );
     const transfer = { to, snapshot, abort: new AbortController(), quietTicks: 0 };
     this.#transfers.set(to, transfer);
-    this.#holds.set(to, { index, until: null, ticksLeft: this.#stallTicks });
-    this.#holdLog();
+    this.#catchUps.set(to, { index, until: null, ticksLeft: this.#stallTicks });
+    this.#retainLog();
     const header = { snapshotId: random.below(SNAPSHOT_IDS), machineTime };
     const data = encodeSnapshotHeader(header);
     const outgoing: OutgoingSnapshot = {
@@ -291,24 +291,24 @@ class SnapshotSender<R> {
       if (transfer.quietTicks < this.#stallTicks) continue;
       transfer.abort.abort(this.#failed("timed out waiting for the receiver to read a chunk"));
     }
-    if (this.#holds.size === 0) return;
+    if (this.#catchUps.size === 0) return;
     const { progress } = node.status();
     const matches = new Map(progress.map(({ id, match }) => [id, match]));
-    for (const [id, hold] of this.#holds) {
+    for (const [id, catchUp] of this.#catchUps) {
       const match = matches.get(id) ?? Infinity;
-      hold.index = Math.max(hold.index, match);
-      if (hold.until === null) continue;
-      hold.ticksLeft -= ticks;
-      if (match >= hold.until || hold.ticksLeft <= 0) this.#holds.delete(id);
+      catchUp.index = Math.max(catchUp.index, match);
+      if (catchUp.until === null) continue;
+      catchUp.ticksLeft -= ticks;
+      if (match >= catchUp.until || catchUp.ticksLeft <= 0) this.#catchUps.delete(id);
     }
-    this.#holdLog();
+    this.#retainLog();
   }
 
   /** Aborts all transfers. Called when this node loses leadership or closes. */
   abort(reason: string): void {
     for (const { abort } of this.#transfers.values()) abort.abort(this.#failed(reason));
-    this.#holds.clear();
-    this.#options.store.holdLog(null);
+    this.#catchUps.clear();
+    this.#options.store.retainLog(null);
   }
 
   get #stallTicks(): number {
@@ -334,9 +334,9 @@ class SnapshotSender<R> {
       await snapshot.close();
     }
     this.#transfers.delete(to);
-    const hold = this.#holds.get(to);
-    if (!ok) this.#holds.delete(to);
-    else if (hold !== undefined) hold.until = store.lastIndex();
+    const catchUp = this.#catchUps.get(to);
+    if (!ok) this.#catchUps.delete(to);
+    else if (catchUp !== undefined) catchUp.until = store.lastIndex();
     this.#report({ to, ok });
   }
 
@@ -348,9 +348,9 @@ class SnapshotSender<R> {
     }
   }
 
-  #holdLog(): void {
-    const held = Array.from(this.#holds.values(), ({ index }) => index);
-    this.#options.store.holdLog(held.length === 0 ? null : Math.min(...held));
+  #retainLog(): void {
+    const indexes = Array.from(this.#catchUps.values(), ({ index }) => index);
+    this.#options.store.retainLog(indexes.length === 0 ? null : Math.min(...indexes));
   }
 
   #report(report: SnapshotReport): void {

@@ -204,14 +204,14 @@ describe("the log after a snapshot", () => {
       trailingEntries: 4,
       catchUpBytes: 4000,
     });
-    group.holdLog(15);
+    group.retainLog(15);
     await fill(node, 20);
     await fill(node, 40);
     expect(group.firstIndex()).toBe(16);
-    group.holdLog(null);
+    group.retainLog(null);
     await fill(node, 43);
     expect(group.firstIndex()).toBeGreaterThan(35);
-    group.holdLog(40);
+    group.retainLog(40);
     for (let through = 44; through < 244; through += 1) await fill(node, through);
     expect(group.firstIndex()).toBeGreaterThan(100);
     await node.close();

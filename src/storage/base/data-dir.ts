@@ -151,7 +151,7 @@ export class DataDir extends DataPaths {
       );
     });
     const path = await realpath(options.dataDir);
-    const table = heldDirectories();
+    const table = lockedDirectories();
     for (;;) {
       const holder = table.has(path) ? "this process" : await DataDir.#tryAcquire(path, table);
       if (holder instanceof DataDir) return holder;
@@ -183,11 +183,11 @@ export class DataDir extends DataPaths {
 
   async #close(): Promise<void> {
     await this.#lock.release();
-    heldDirectories().delete(this.path);
+    lockedDirectories().delete(this.path);
   }
 }
 
-function heldDirectories(): Set<string> {
+function lockedDirectories(): Set<string> {
   const holder = globalThis as { [TABLE_KEY]?: Set<string> };
   holder[TABLE_KEY] ??= new Set();
   return holder[TABLE_KEY];

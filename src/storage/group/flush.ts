@@ -63,7 +63,7 @@ export interface TrailingLimits {
   readonly trailingEntries: number;
   /** Maximum size of these entries, in bytes. */
   readonly trailingBytes: number;
-  /** Maximum bytes of log retained for a node that is catching up; see `GroupStore.holdLog`. */
+  /** Maximum bytes of log retained for a node that is catching up; see `GroupStore.retainLog`. */
   readonly catchUpBytes: number;
 }
 

@@ -77,15 +77,15 @@ export class Overlay implements StateReader {
     );
     this.#appliedIndex = appliedIndex;
     const { keys, values, tails } = changes;
-    const held = this.#changes;
+    const unsaved = this.#changes;
     for (const tail of tails) this.#tails.set(tail.prefix, tail);
     for (let row = 0; row < keys.length; row += 1) {
       const key = keys[row] ?? "";
       const value = values[row] ?? null;
-      const change = held.get(key);
+      const change = unsaved.get(key);
       if (change === undefined) {
         const added: Change = { key, value, appliedIndex, isTaken: false };
-        held.set(key, added);
+        unsaved.set(key, added);
         this.#untaken.push(added);
       } else {
         change.appliedIndex = appliedIndex;

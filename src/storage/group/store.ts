@@ -89,7 +89,7 @@ export class GroupStore implements LogStorage {
   #record: GroupRecord;
   #hardState: HardState;
   #notifiedIndex: number;
-  #heldIndex: number | null = null;
+  #retainedIndex: number | null = null;
 
   constructor(parts: GroupStoreParts) {
     const { group, generation } = parts.record;
@@ -230,8 +230,8 @@ export class GroupStore implements LogStorage {
    * Retains the log after `index`, up to `catchUpBytes`, until called with another index or null. A node that is installing a snapshot
    * needs the entries after it; otherwise it would need another snapshot.
    */
-  holdLog(index: number | null): void {
-    this.#heldIndex = index;
+  retainLog(index: number | null): void {
+    this.#retainedIndex = index;
   }
 
   /** Sets the size of the entry cache, in bytes. NodeStore divides its cache budget among the groups. */
@@ -342,7 +342,7 @@ export class GroupStore implements LogStorage {
 
   /** Trims through `index` regardless of the trailing limits, except entries that are unsaved or retained. Called by NodeStore, between flushes. */
   trimThrough(index: number): void {
-    const through = Math.min(index, this.#record.appliedIndex, this.#heldIndex ?? index);
+    const through = Math.min(index, this.#record.appliedIndex, this.#retainedIndex ?? index);
     this.#dropThrough(through);
   }
 
@@ -351,7 +351,7 @@ export class GroupStore implements LogStorage {
     const through = trimmedThrough(this.#index, {
       record: this.#record,
       limits: this.#limits,
-      heldIndex: this.#heldIndex,
+      retainedIndex: this.#retainedIndex,
     });
     this.#dropThrough(through);
   }
@@ -419,13 +419,13 @@ interface Trailing {
   readonly record: Pick<GroupRecord, "appliedIndex" | "confState">;
   readonly limits: TrailingLimits;
   /** Entries after this index are retained, up to `catchUpBytes`; null if no node needs them. */
-  readonly heldIndex: number | null;
+  readonly retainedIndex: number | null;
 }
 
 /** Returns the index through which to trim, or the current trimmed index if the excess is still too small. */
 function trimmedThrough(
   index: Pick<LogIndex, "trimmedIndex" | "bytesBetween">,
-  { record: { appliedIndex: applied, confState }, limits, heldIndex }: Trailing,
+  { record: { appliedIndex: applied, confState }, limits, retainedIndex }: Trailing,
 ): number {
   const { trailingEntries, trailingBytes } = trailingOf(confState, limits);
   let trimmed = index.trimmedIndex;
@@ -434,8 +434,8 @@ function trimmedThrough(
   const chunkEntries = Math.max(1, Math.min(TRIM_ENTRIES, Math.floor(trailingEntries / 4)));
   const chunkBytes = Math.max(ENTRY_OVERHEAD_BYTES, trailingBytes / 16);
   if (excess < chunkEntries && bytes - trailingBytes < chunkBytes) return trimmed;
-  const held = bytes > limits.catchUpBytes ? null : heldIndex;
-  const stop = Math.min(applied, held ?? applied);
+  const retained = bytes > limits.catchUpBytes ? null : retainedIndex;
+  const stop = Math.min(applied, retained ?? applied);
   while (trimmed < stop && (applied - trimmed > trailingEntries || bytes > trailingBytes)) {
     trimmed += 1;
     bytes -= index.bytesBetween({ after: trimmed - 1, through: trimmed });
