@@ -1,6 +1,6 @@
 /**
  * Twenty orders, each a durable workflow: reserve, charge, pack, ship. Large ones wait for an approval, which this program sends
- * itself; one of them gets none, and is held back when its wait is over.
+ * itself; one of them gets none, and is set aside when its wait is over.
  * One order cannot be shipped while its depot is closed. Its step is parked, until this program opens the depot and retries it.
  *
  *   npm start                 runs them and prints the receipts; started again it prints the same ones
@@ -79,7 +79,7 @@ const processOrder = defineWorkflow(
     // Undefined when the time is over; a signal that came before is not lost.
     const approved = isLarge && (await ctx.waitForSignal("approved", { timeout: STEP_MS * 6 }));
     let parcel = "none";
-    if (approved === undefined) await status.set("held: not approved");
+    if (approved === undefined) await status.set("set aside: not approved");
     else {
       parcel = await ctx.step("ship", async () => {
         await delay(STEP_MS);

@@ -162,7 +162,7 @@ export interface ParkedStep {
   readonly canComplete: boolean;
 }
 
-/** The work that a run with a parked step holds up. */
+/** The work that waits for a run with a parked step. */
 export interface WaitingBehind {
   /** Number of runs that wait in the queue in which it holds a slot. */
   readonly queuedRuns: number;

@@ -49,7 +49,7 @@ test("the example ends with a receipt for each order", async () => {
   );
   expect(statuses.filter((status) => status === "shipped")).toHaveLength(17);
   expect(statuses.filter((status) => status === "shipped, approved by Ada")).toHaveLength(2);
-  expect(statuses[14]).toBe("held: not approved");
+  expect(statuses[14]).toBe("set aside: not approved");
 });
 
 test("after each of three kills it resumes, charges no customer twice, and prints the same receipts", async () => {
