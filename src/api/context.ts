@@ -244,8 +244,9 @@ export interface RunHistory {
 }
 
 /**
- * The durable calls of a workflow that do not depend on its definition. Use this type for helper
- * functions. Pass the context itself: its methods do not work if it is spread or destructured.
+ * The `ctx` of a workflow function: steps, variables, timers, children and the other durable calls that do not depend on its definition.
+ *
+ * Use this type for helper functions. Pass the context itself: its methods do not work if it is spread or destructured.
  */
 export interface WorkflowContext extends LaterContext, SagaCalls {
   readonly workflowId: string;
@@ -400,13 +401,10 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   isPatched(id: string): boolean;
   /**
-   * The asynchronous form of {@link WorkflowContext.isPatched}. Its `await` lets parallel code get ahead, so use `isPatched` for new
-   * markers. Leave an existing marker in its form while runs that have passed it are in progress.
+   * The asynchronous form of {@link WorkflowContext.isPatched}.
    *
-   * @example
-   * ```ts
-   * if (await ctx.patched("weigh-parcels")) await ctx.step("weigh", () => order.items.length);
-   * ```
+   * @deprecated Use {@link WorkflowContext.isPatched} for new markers, because the `await` of this form lets parallel code get ahead. Leave
+   * an existing marker in its form while runs that have passed it are in progress: changing it can reorder their calls.
    */
   patched(id: string): Promise<boolean>;
   /**

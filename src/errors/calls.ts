@@ -50,7 +50,11 @@ export class ValidationError extends RaftworkError {
   }
 }
 
-/** The call is part of the API, but this version does not implement it. */
+/**
+ * The call was part of the API, but not implemented.
+ *
+ * @deprecated No release after 0.1.0 throws it. Delete the code that handles it.
+ */
 export class NotAvailableError extends RaftworkError {
   readonly code = "ERR_NOT_AVAILABLE";
   readonly retryable = false;

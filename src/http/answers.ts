@@ -29,7 +29,10 @@ export type * from "./queues.ts";
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
 
-/** Status of a run: `running`, or how it ended. */
+/**
+ * Status of a run: `running`, or how it ended.
+ * @deprecated Use `RunStatus` of `raftwork`, which is the same type.
+ */
 export type RunStatusText = RunStatus;
 
 /**
@@ -278,7 +281,10 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly streams: readonly StreamSummary[];
 }
 
-/** The source or the result of a fork. */
+/**
+ * The source or the result of a fork.
+ * @deprecated Use `ForkedRun` of `raftwork`, which is the same type.
+ */
 export type ForkedRunAnswer = ForkedRun;
 
 /** One event in the history of a run. */
@@ -672,7 +678,10 @@ export interface MemberAnswer {
   readonly openedAt: number | null;
 }
 
-/** Two running nodes, by id: `from` cannot connect to `to`. */
+/**
+ * Two running nodes, by id: `from` cannot connect to `to`.
+ * @deprecated Use `BrokenLink` of `raftwork`, which has the same fields.
+ */
 export interface BrokenLinkAnswer {
   readonly from: string;
   readonly to: string;

@@ -1,5 +1,6 @@
 /** A run in a list: its status icon, id, workflow, status text and activity strip. */
-import type { ForkedRunAnswer, RunRow } from "../../src/http/answers.ts";
+import type { ForkedRun } from "../../src/api/description.ts";
+import type { RunRow } from "../../src/http/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { briefOf, DEBTS, summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, isOpen, linkTo, runAddress } from "../app/address.ts";
@@ -16,7 +17,7 @@ interface RunLinkProps {
 }
 
 /** Names the fork of a run: by its number if it has the same workflow id. */
-export function forkName(source: RunRow, { workflowId, runNumber }: ForkedRunAnswer): string {
+export function forkName(source: RunRow, { workflowId, runNumber }: ForkedRun): string {
   return workflowId === source.workflowId ? `run ${runNumber}` : workflowId;
 }
 
