@@ -242,7 +242,7 @@ export { matchesError } from "./model/failure.ts";
 export { RetryAfter, type RetryPolicy } from "./model/retry-policy.ts";
 /** The argument of `registerType`. */
 export type { ValueType } from "./model/values/value-types.ts";
-/** Encryption at rest. */
+/** Backups, external logs and encryption at rest. */
 export type { RestoreOptions } from "./runtime/backup.ts";
 export type { ExternalLog } from "./runtime/log-option.ts";
 export type { EncryptionOptions, KeyRing } from "./runtime/options/encryption-options.ts";
@@ -267,7 +267,7 @@ export {
 /** A broken invariant: a bug in Raftwork, never an operating error. */
 export { InvariantError } from "./util/assert.ts";
 export { unguarded } from "./util/async-context.ts";
-/** Milliseconds, or a number with a unit. */
+/** Sizes and durations: a number, or a text with a unit. */
 export type { ByteSize } from "./util/byte-text.ts";
 export type { Duration } from "./util/duration.ts";
 export type { Logger } from "./util/logger.ts";

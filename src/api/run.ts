@@ -174,7 +174,7 @@ export type StartArgs<I, O> = [I] extends [void]
     : [input: I, options?: O];
 
 /**
- * A handle on one run.
+ * A handle on one run, from `startWorkflow` or `getRun`: wait for its result, send it messages, inspect it or cancel it.
  *
  * Every call has a request id and is therefore safe to retry. The handle retries automatically until `callTimeout`.
  */

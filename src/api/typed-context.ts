@@ -6,7 +6,11 @@ import type { Duration } from "../util/duration.ts";
 import type { SignalHandler, WorkflowContext } from "./context.ts";
 import type { FnNamed, NameIn, NameOf, PayloadOf, Queries, Signals, Updates } from "./messages.ts";
 
-/** The context of one definition. It is inferred; write `ContextOf<typeof definition>` where you need to name it. */
+/**
+ * The `ctx` of one definition: a {@link WorkflowContext} with typed signals, queries, updates and `continueAsNew`.
+ *
+ * It is inferred; write `ContextOf<typeof definition>` where you need to name it.
+ */
 export interface TypedWorkflowContext<
   Input,
   S extends Signals,
