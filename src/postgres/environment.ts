@@ -68,8 +68,11 @@ export class Environment {
     if ((group.hold?.environment ?? group.environment) === name) return;
     if (this.#isForeign) throw this.#mismatch("");
     if (levelOfAll(group.members().members) < LEVELS.environment) return;
-    await group.calls
-      .setEnvironment(name, { timeoutMs: CALL_TIMEOUT_MS, abortSignal })
+    const requestId = group.callContext.parts.ids.id16();
+    const command = { type: "EnvironmentSet", requestId, environment: name, holds: false } as const;
+    const bounds = { timeoutMs: CALL_TIMEOUT_MS, abortSignal };
+    await group.callContext
+      .proposeCommand(command, "environment of the cluster", bounds)
       .catch((err: unknown) => logger.debug({ err }, "failed to store the environment; retrying"));
     // Another node's value may have come first.
     if (this.#isForeign) throw this.#mismatch("");

@@ -68,7 +68,9 @@ export async function* streamBackup(
   bounds: ReadBounds,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const now = core.group.machineTimeNow();
-  await core.group.calls.saved(bounds);
+  const { callContext } = core.group;
+  // The snapshot is read from disk, so the state that a read would see must be saved first.
+  await callContext.read(bounds, () => callContext.parts.log.flushed());
   const { snapshot, keys } = core.openSnapshot();
   try {
     const { index, term, state } = snapshot;

@@ -29,7 +29,7 @@ export function watchDivergedRuns(options: DivergedRunsOptions): IntervalTimer {
     const runs = group.divergedRuns();
     const run = runs[checks++ % runs.length];
     if (run === undefined) return;
-    const nodeId = await group.calls.queries.nodeThatReplays(run, CHECK_INTERVAL_MS);
+    const nodeId = await group.queries.nodeThatReplays(run, CHECK_INTERVAL_MS);
     if (nodeId === null || !group.leads || scheduler.now() < nextAt) return;
     nextAt = scheduler.now() + BETWEEN_TRANSFERS_MS;
     const { workflowId } = run;

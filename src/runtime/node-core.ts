@@ -32,6 +32,7 @@ import { writeFile } from "../util/files.ts";
 import { type IdSource, SeededIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import { dropHandlers, dueHandlers } from "../workflow/calls/delete-calls.ts";
 import type { QueryCalls } from "../workflow/calls/query-calls.ts";
 import { CallGuard, unguardedLogger } from "../workflow/execution/call-guard.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-owner.ts";
@@ -299,21 +300,23 @@ export class NodeCore {
     };
     return {
       info,
-      stats: async () => clusterStats(info(), this.group.calls.queries),
+      stats: async () => clusterStats(info(), this.group.queries),
       remove: (nodeId, options) => this.#unlessFailed(() => admin.remove(nodeId, options)),
       transfer: (options) => this.#unlessFailed(() => admin.transfer(options)),
       release: async (options) => {
         const checked = optionsObject("cluster.release", options, { known: ["callTimeout"] });
         const bounds = callBounds("cluster.release", checked, CALL_TIMEOUT_MS);
-        const { length: dueHandlers } = await this.group.calls.dueHandlers(bounds);
-        await this.group.calls.releaseCluster(bounds);
-        if (dueHandlers > 0)
-          this.logger.warn({ dueHandlers }, "the release starts onFailure workflows");
+        const context = this.group.callContext;
+        const { length } = await dueHandlers(context, bounds);
+        const command = { type: "ClusterRelease", requestId: context.parts.ids.id16() } as const;
+        await context.proposeCommand(command, "release of the cluster", bounds);
+        if (length > 0)
+          this.logger.warn({ dueHandlers: length }, "the release starts onFailure workflows");
       },
       dueHandlers: async (options) => {
         const call = "cluster.dueHandlers";
         const checked = optionsObject(call, options, { known: ["callTimeout"] });
-        return this.group.calls.dueHandlers(callBounds(call, checked, CALL_TIMEOUT_MS));
+        return dueHandlers(this.group.callContext, callBounds(call, checked, CALL_TIMEOUT_MS));
       },
       dropHandlers: async (options) => {
         const field = "cluster.dropHandlers";
@@ -325,7 +328,8 @@ export class NodeCore {
           throw new InvalidArgumentError({ field, expected: "a workflowId or all: true", found });
         }
         if (workflowId !== undefined) assertWellFormed(workflowId, `${field}.workflowId`);
-        return this.group.calls.dropHandlers(
+        return dropHandlers(
+          this.group.callContext,
           workflowId ?? null,
           callBounds(field, checked, CALL_TIMEOUT_MS),
         );

@@ -207,47 +207,16 @@ function realTime(): Promise<void> {
 
 /** Wraps the service of the current node, so that time advances while one of its calls is awaited. */
 export function pumpedService(current: () => WorkflowService, pump: TestPump): WorkflowService {
-  const during = <T>(call: (service: WorkflowService) => Promise<T>): Promise<T> =>
-    // Turns a synchronous error of a closed node into a rejection.
-    pump.during(Promise.resolve().then(() => call(current())));
-  return {
-    start: (request, bounds) => during((service) => service.start(request, bounds)),
-    ending: (target, bounds) => during((service) => service.ending(target, bounds)),
-    fork: (target, request, bounds) => during((service) => service.fork(target, request, bounds)),
-    signal: (target, request, bounds) =>
-      during((service) => service.signal(target, request, bounds)),
-    cancel: (target, reason, bounds) => during((service) => service.cancel(target, reason, bounds)),
-    delete: (target, children, bounds) =>
-      during((service) => service.delete(target, children, bounds)),
-    dismiss: (target, reason, bounds) =>
-      during((service) => service.dismiss(target, reason, bounds)),
-    terminate: (target, reason, bounds) =>
-      during((service) => service.terminate(target, reason, bounds)),
-    pause: (target, reason, bounds) => during((service) => service.pause(target, reason, bounds)),
-    resume: (target, bounds) => during((service) => service.resume(target, bounds)),
-    startUpdate: (target, request, bounds) =>
-      during((service) => service.startUpdate(target, request, bounds)),
-    updateOutcome: (workflowId, update, bounds) =>
-      during((service) => service.updateOutcome(workflowId, update, bounds)),
-    settlePromise: (promiseId, outcome, bounds) =>
-      during((service) => service.settlePromise(promiseId, outcome, bounds)),
-    query: (target, request, bounds) => during((service) => service.query(target, request, bounds)),
-    describe: (target, bounds) => during((service) => service.describe(target, bounds)),
-    retry: (...call) => during((service) => service.retry(...call)),
-    settleStep: (target, request, bounds) =>
-      during((service) => service.settleStep(target, request, bounds)),
-    events: (target, request, bounds) =>
-      during((service) => service.events(target, request, bounds)),
-    stream: (target, request, bounds) =>
-      during((service) => service.stream(target, request, bounds)),
-    list: (request, bounds) => during((service) => service.list(request, bounds)),
-    count: (request, bounds) => during((service) => service.count(request, bounds)),
-    countNeedsLook: (bounds) => during((service) => service.countNeedsLook(bounds)),
-    setQueue: (change, bounds) => during((service) => service.setQueue(change, bounds)),
-    describeQueue: (name, bounds) => during((service) => service.describeQueue(name, bounds)),
-    now: () => current().now(),
-    workflowOf: (target) => current().workflowOf(target),
-  };
+  return new Proxy({} as WorkflowService, {
+    get:
+      (_target, name: keyof WorkflowService) =>
+      (...args: unknown[]): unknown => {
+        const call = (): unknown => (current()[name] as (...args: unknown[]) => unknown)(...args);
+        if (name === "now" || name === "workflowOf") return call();
+        // Turns a synchronous error of a closed node into a rejection.
+        return pump.during(Promise.resolve().then(call));
+      },
+  });
 }
 
 /** Wraps an event source, so that time advances while `once` is awaited. */

@@ -29,12 +29,19 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { ApplyLoop, loadState, type StateListener } from "./apply/apply-loop.ts";
 import { AwaitedRuns } from "./attempt/awaited-runs.ts";
 import type { EngineListener } from "./cache/engine-options.ts";
-import { GroupCalls } from "./calls/calls.ts";
+import { CallContext, type GroupParts } from "./calls/call-context.ts";
+import { type GroupCalls, groupCalls } from "./calls/calls.ts";
 import { loadOlderGraphs } from "./calls/dead-letters.ts";
+import { childFork } from "./calls/fork-calls.ts";
 import { type Forwarded, type LeaderLink, withLargeCallLimit } from "./calls/leader-link.ts";
+import { MessageVerdicts } from "./calls/message-verdicts.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
+import { QueryCalls } from "./calls/query-calls.ts";
 import { RunReader } from "./calls/run-reader.ts";
-import { RunWatchers } from "./calls/run-waits.ts";
+import { type RunWatcher, RunWatchers } from "./calls/run-waits.ts";
+import { StreamCalls } from "./calls/stream-calls.ts";
+import { UnhandledCalls } from "./calls/unhandled-calls.ts";
+import { UpdateCalls } from "./calls/update-calls.ts";
 import { type EngineSettings, WorkflowEngine } from "./engine.ts";
 import { GroupTimes } from "./execution/group-times.ts";
 import type { Registry } from "./execution/registry.ts";
@@ -128,6 +135,10 @@ export interface WaitingRun extends Pick<RunSummary, "workflowId" | "waitingFor"
 export class WorkflowGroup {
   /** Calls on runs: starts, signals, waits and reads. */
   readonly calls: GroupCalls;
+  /** For the calls that no run handle makes, such as the release of a cluster. */
+  readonly callContext: CallContext;
+  /** Questions to the functions of runs, and to other nodes. */
+  readonly queries: QueryCalls;
   /** Listeners for all events of runs. */
   readonly watchers: RunWatchers = new RunWatchers();
   /** Reads runs from the state. */
@@ -138,6 +149,10 @@ export class WorkflowGroup {
   readonly #applyLoop: ApplyLoop;
   readonly #proposals: Proposals;
   readonly #backgroundJobs: BackgroundJobs;
+  readonly #updates: UpdateCalls;
+  readonly #streams: StreamCalls;
+  readonly #verdicts: MessageVerdicts;
+  readonly #unhandled: UnhandledCalls;
   readonly #missedEnds: MissedEnds;
   readonly #options: WorkflowGroupOptions;
   #opened: Promise<void> = Promise.resolve();
@@ -156,7 +171,7 @@ export class WorkflowGroup {
       times: this.times,
     });
     const { members } = machine.members();
-    // Holds until `knownToAll` is called again. A single node has no other members to consider.
+    // Applies until `knownToAll` is called again. A single node has no other members to consider.
     if (link !== null && members.length > 0) this.#proposals.knownToAll(levelOfAll(members));
     const applyLoop = new ApplyLoop({
       log,
@@ -179,7 +194,14 @@ export class WorkflowGroup {
       leaderNodeId: () => nodeIdOf(applyLoop.leaderReplicaId),
     });
     this.#missedEnds = new MissedEnds({ applyLoop, reader: this.reader, listener });
-    this.calls = this.#createCalls();
+    const parts = this.#callParts();
+    this.queries = new QueryCalls(parts);
+    this.#verdicts = new MessageVerdicts(parts, this.queries);
+    this.#unhandled = new UnhandledCalls(parts, this.#verdicts);
+    this.callContext = new CallContext(parts, this.queries, this.#unhandled);
+    this.#updates = new UpdateCalls(this.callContext);
+    this.#streams = new StreamCalls(this.callContext);
+    this.calls = groupCalls(this.callContext, this.#updates, this.#streams);
     this.#backgroundJobs = new BackgroundJobs({
       state: overlay,
       machine: () => applyLoop.machine,
@@ -194,7 +216,7 @@ export class WorkflowGroup {
       term: () => applyLoop.dispatchTerm,
       onError: options.onFatal,
     });
-    this.watchers.add(this.calls);
+    this.watchers.add(this.#waitingCalls());
     this.watchers.add(this.#backgroundJobs.starts);
     this.watchers.add(this.#backgroundJobs.schedules);
   }
@@ -365,7 +387,7 @@ export class WorkflowGroup {
    * @throws {MalformedBytesError} when the bytes are not a call.
    */
   accept(command: Uint8Array): Promise<Forwarded> {
-    return this.calls.accept(command);
+    return this.callContext.accept(command);
   }
 
   /**
@@ -373,7 +395,7 @@ export class WorkflowGroup {
    * @throws {MalformedBytesError} when the bytes are not a query.
    */
   answer(question: Uint8Array): Promise<Uint8Array> {
-    return this.calls.queries.answer(question);
+    return this.queries.answer(question);
   }
 
   /** Resumes the runs of a definition that was just registered. */
@@ -413,7 +435,7 @@ export class WorkflowGroup {
 
   /** Stops everything: calls reject and steps in flight are aborted with `reason`. Idempotent. */
   async stop(reason: Error): Promise<void> {
-    this.calls.close(reason);
+    this.callContext.close(reason);
     const stopping = [
       this.#engine.stop(reason),
       this.#backgroundJobs.close(),
@@ -449,30 +471,29 @@ export class WorkflowGroup {
       guard: options.guard ?? noGuard,
       times: this.times,
       client: options.client ?? noClient,
-      streams: () => this.calls.streams,
+      streams: () => this.#streams,
       awaitedRuns: new AwaitedRuns(),
-      awaitedOn: (nodeId) => this.calls.queries.awaitedOn(nodeId),
+      awaitedOn: (nodeId) => this.queries.awaitedOn(nodeId),
       storedTrace: ({ workflowId, runNumber }) => {
         const run = this.reader.findRun(workflowId, runNumber);
         const start = run && this.reader.eventAt(run, 0)?.command;
         return start?.type === "RunStart" ? start.trace : undefined;
       },
-      childFork: (...child) => this.calls.childFork(...child),
+      childFork: (...child) => childFork(...child, this.callContext.parts),
       knowsWorkflow: (name, version) => this.#isRegistered(name, version),
       targetRun: (target) => applyLoop.machine.targetRun(target),
-      checkSettlement: (...settlement) => this.calls.queries.checkSettlement(...settlement),
-      admit: (call) =>
-        this.calls.unhandled.concerns(call) ? this.calls.unhandled.admit(call) : call,
+      checkSettlement: (...settlement) => this.queries.checkSettlement(...settlement),
+      admit: (call) => (this.#unhandled.concerns(call) ? this.#unhandled.admit(call) : call),
       steps: this.#stepDependencies(),
       listener,
       onFatal: options.onFatal,
     });
   }
 
-  #createCalls(): GroupCalls {
+  #callParts(): GroupParts {
     const options = this.#options;
     const { settings } = options;
-    return new GroupCalls({
+    return {
       nodeId: options.nodeId,
       log: options.log,
       applyLoop: this.#applyLoop,
@@ -494,7 +515,23 @@ export class WorkflowGroup {
       isCluster: Boolean(options.stepLink),
       dataDir: options.dataDir,
       commitIndex: options.commitIndex,
-    });
+    };
+  }
+
+  /** Passes the events of runs to the calls that wait for them. */
+  #waitingCalls(): RunWatcher {
+    const { waits } = this.callContext;
+    return {
+      eventAppended: (run, { command }) => {
+        if (command.type === "UpdateCompleted") this.#updates.completed(command);
+        waits.eventAppended(run);
+      },
+      runEnded: (ended) => {
+        waits.runEnded(ended);
+        this.#streams.runEnded(ended.run);
+        this.#updates.runEnded(ended);
+      },
+    };
   }
 
   /** Returns undefined when there are no other nodes. */
@@ -531,7 +568,7 @@ export class WorkflowGroup {
         this.#logHold();
         this.#engine.leads(term, this.hold !== null);
         this.#backgroundJobs.leads(term);
-        this.calls.verdicts.leads();
+        this.#verdicts.leads();
         for (const used of this.workflowsInUse()) this.#loadOlderGraphs(used);
       },
       lostLeadership: () => {
@@ -547,8 +584,10 @@ export class WorkflowGroup {
       stateLoaded: () => {
         this.#engine.load();
         this.#logHold();
-        this.#missedEnds.loaded((run) => this.calls.waits.forgotten(run));
-        this.calls.stateLoaded();
+        this.#missedEnds.loaded((run) => this.callContext.waits.forgotten(run));
+        this.callContext.waits.stateLoaded();
+        this.#streams.stateLoaded();
+        this.#updates.stateLoaded();
       },
     };
   }
@@ -557,9 +596,9 @@ export class WorkflowGroup {
   #engineListener(): EngineListener & Pick<GroupListener, "eventsMissed"> {
     const { listener, logger } = this.#options;
     const internal: InternalListener = {
-      endedEarly: (run, progress) => this.calls.queries.emitLastGraphEvents(run, progress),
+      endedEarly: (run, progress) => this.queries.emitLastGraphEvents(run, progress),
       endedOnLeader: (ended, slot) => {
-        this.calls.verdicts.runEnded(ended, slot);
+        this.#verdicts.runEnded(ended, slot);
         this.#backgroundJobs.retention.runEnded(ended.run);
       },
       clusterReleased: (heldSince) => {
@@ -569,7 +608,7 @@ export class WorkflowGroup {
       },
       outboxGrew: () => this.#backgroundJobs.checkOutbox(),
       queueChanged: (name) => this.#backgroundJobs.starts.queueChanged(name),
-      streamsGrew: (run, names) => this.calls.streams.grew(run, names),
+      streamsGrew: (run, names) => this.#streams.grew(run, names),
     };
     const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, this.reader);
     return this.watchers.before({ ...listener, ...internal, runEnded });
@@ -585,14 +624,13 @@ export class WorkflowGroup {
     );
   }
 
-  /** Whether this node or another member has this version of a workflow. */
   #loadOlderGraphs(definition: { readonly name: string; readonly version: number }): void {
-    const parts = { applyLoop: this.#applyLoop, scheduler: this.#options.scheduler };
-    loadOlderGraphs(parts, this.#engine.runStatus, definition).catch(() => {
+    loadOlderGraphs(this.callContext.parts, definition).catch(() => {
       // This node is closing, or its state was replaced. The next leader starts again.
     });
   }
 
+  /** Whether this node or another member has this version of a workflow. */
   #isRegistered(name: string, version: number): boolean {
     if (this.#options.registry.get(name, version) !== undefined) return true;
     return this.members().members.some(({ nodeId }) =>

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { LEVELS } from "../../src/model/base/levels.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/commands/command-levels.ts";
+import { previewFork } from "../../src/workflow/calls/fork-calls.ts";
 import { NodeCluster } from "../support/cluster.ts";
 
 test.each([
@@ -33,11 +34,11 @@ test.each([
   const run = await cluster.wait(cluster.node("n2").startWorkflow(top));
   await expect(cluster.wait(run.waitForCompletion())).rejects.toThrow();
   const options = { children: "resume", afterFailure: "repeat" } as const;
-  const { calls, reader } = cluster.core("n2").group;
+  const { callContext, reader } = cluster.core("n2").group;
   const same = { from: null, workflowId: null, workflowVersion: null, input: null };
   const request = { ...same, ...options, keepSignals: true, queued: false };
   const failed = reader.findRun(run.workflowId);
-  const preview = failed && (await cluster.wait(calls.previewFork(failed, request)));
+  const preview = failed && (await cluster.wait(previewFork(failed, request, callContext.parts)));
   expect(preview).toMatchObject({ forChildren: row.forChildren });
   await cluster.wait((await cluster.wait(run.fork(options))).waitForCompletion());
   expect(seen).toEqual({ uses: 2, releases: row.releases });

@@ -96,7 +96,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
     // Number 99, without content.
     const newer = Uint8Array.of((794 % 128) + 128, Math.floor(794 / 128), 0);
     const leader = await at.waitForLeader();
-    const answer = at.wait(at.core(leader).group.calls.accept(newer));
+    const answer = at.wait(at.core(leader).group.accept(newer));
     await expect(answer).resolves.toEqual({ type: "tooNew", knownLevel: COMMAND_LEVEL });
   });
 

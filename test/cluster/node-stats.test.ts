@@ -8,7 +8,7 @@ test("nodes report their version and progress; a dead node reports nothing", asy
   const nodes = ["amber", "birch", "cedar"];
   const cluster = await NodeCluster.open({ nodes, seed: 3 });
   await cluster.converge();
-  const { queries: asks } = cluster.core("amber").group.calls;
+  const { queries: asks } = cluster.core("amber").group;
   const ask = (): Promise<readonly unknown[]> =>
     cluster.wait(Promise.all(nodes.map((nodeId) => asks.statsOf(nodeId, 1000))));
   const { appliedIndex } = cluster.core("amber").group;

@@ -3,9 +3,9 @@
 import { defineQueue, defineWorkflow } from "raftwork";
 import { expect, test, vi } from "vitest";
 import type { CausesAnswer, RunsAnswer } from "../../src/http/answers.ts";
+import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import type { BulkAnswer, CauseAnswer } from "../../src/view/causes.ts";
-import { GroupCalls } from "../../src/workflow/calls/calls.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { fullTest } from "../support/suite.ts";
@@ -271,11 +271,12 @@ test("deleting a cause deletes the earlier runs of its ids", async () => {
 test("deleting a cause skips an id whose run is repaired just after its check", async () => {
   await using served = await openServed(WORKFLOWS);
   await fail(served, ["mended 1"]);
-  using remove = vi.spyOn(GroupCalls.prototype, "delete");
-  remove.mockImplementationOnce(async function (this: GroupCalls, ...call) {
+  const { calls } = insideOf(served.runtime)?.core.group ?? expect.unreachable();
+  using remove = vi.spyOn(calls, "delete");
+  remove.mockImplementationOnce(async (...call) => {
     fixed.add("mended 1");
     await (await served.runtime.getRun("job-0").fork()).waitForCompletion();
-    return this.delete(...call);
+    return calls.delete(...call);
   });
   await expect
     .poll(await repair(served, "delete"))

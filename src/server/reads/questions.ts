@@ -137,7 +137,7 @@ export async function messagesOfRun(
     .map(({ key }) => key)
     .filter(isPromiseKey)
     .slice(0, PROMISES_MAX);
-  const schemas = keys.length === 0 ? null : await group.calls.queries.promiseSchemas(run);
+  const schemas = keys.length === 0 ? null : await group.queries.promiseSchemas(run);
   return {
     awaitedSignals: await withSchemas(awaited),
     awaitedPromises: await Promise.all(

@@ -222,10 +222,10 @@ export class BulkOperation {
     const matches = ({ nodeName: step, lastError: error }: DeadLetter): boolean =>
       hasCause({ reason: "deadLetter", workflowName, step, error }, filter.cause);
     const target = { workflowId, runNumber };
-    const { calls } = node.core.group;
+    const context = node.core.group.callContext;
     const count =
       action === "retry" || action === "discard"
-        ? await settleDeadLetters(calls, { target, action, matches, children }, node.bounds())
+        ? await settleDeadLetters(context, { target, action, matches, children }, node.bounds())
         : 0;
     this.#counts[count === 0 ? "skipped" : "done"] += 1;
     if (count === 0) return;

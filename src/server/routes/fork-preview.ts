@@ -2,6 +2,7 @@
  * Previews of forks: the steps that would run again or be kept, in the runs and in their children.
  * A preview uses the plan of the real fork, and changes nothing.
  */
+
 import * as v from "valibot";
 import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, RaftworkError, WorkflowNotFoundError } from "../../errors/index.ts";
@@ -12,6 +13,7 @@ import { isChildKey } from "../../model/base/operation-key.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import type { ForkPreviewAnswer, OwedStep, RepeatedStep } from "../../view/fork-preview.ts";
 import { operationName, rowName } from "../../view/operation-name.ts";
+import { previewFork } from "../../workflow/calls/fork-calls.ts";
 import { afterFailure, childrenChoice, runSelection } from "../base/query-schemas.ts";
 import type { ServedNode } from "../base/served-node.ts";
 import { answeringParent } from "./bulk-operations.ts";
@@ -205,13 +207,13 @@ class Preview {
   /** Adds the fork of a run. Throws what that fork would throw. */
   async add({ workflowId, runNumber }: RunName, request: ForkRequest): Promise<void> {
     const node = this.#node;
-    const { calls, reader } = node.core.group;
+    const { callContext, reader } = node.core.group;
     const id = `${runNumber} ${workflowId}`;
     if (this.#visited.has(id)) return;
     this.#visited.add(id);
     const run = reader.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    const plan = await calls.previewFork(run, request);
+    const plan = await previewFork(run, request, callContext.parts);
     const { repeated, openChildren, isHandled } = plan;
     if (isHandled && request.from !== 0) this.#counts.failureHandlers += 1;
     for (const key of repeated) this.#count(this.#repeated, run, key);

@@ -49,7 +49,7 @@ export const queueCalls: readonly Route[] = [
         const names = new Set([...registry.queueNames(), ...ofRuns]);
         return [...names].sort().map((name) => listedQueue(name, known.get(name), registry));
       });
-      const stepQueues = await group.calls.queries.stepQueues(null, node.bounds());
+      const stepQueues = await group.queries.stepQueues(null, node.bounds());
       return { status: 200, body: { asOf: node.asOf(), queues, stepQueues } };
     },
   }),

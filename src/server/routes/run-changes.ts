@@ -413,14 +413,14 @@ async function settle(call: RunCall<NodeBody>, action: "retry" | "discard"): Pro
   const matches = ({ id }: { id: string }): boolean => id === (body.node ?? id);
   const request = { target: targetOf(call), action, matches, children: body.children };
   const bounds = { ...node.bounds(), requestId: requestId ?? undefined };
-  const { calls } = node.core.group;
+  const { calls, callContext } = node.core.group;
   if (requestId !== null) {
     const { workflowId } = request.target;
     const last = { type: "Signal", workflowId, requestId: letterRequestId(requestId) } as const;
     const first = await calls.readMachine(bounds, (machine) => machine.requestResult(last));
     if (first?.type === "call" && first.outcome === "done") return;
   }
-  if ((await settleDeadLetters(calls, request, bounds)) > 0) return;
+  if ((await settleDeadLetters(callContext, request, bounds)) > 0) return;
   const found =
     body.node === undefined
       ? "none"

@@ -182,7 +182,7 @@ async function withProgress(
     .filter(({ attempts }) => attempts >= USUAL_AFTER_ATTEMPTS);
   const progress = new Map<string, Partial<PendingOperationAnswer>>();
   const queryNode = async (nodeId: string): Promise<readonly number[]> => {
-    const report = await group.calls.queries.stepsOf(nodeId, { workflowId, runNumber }, REPORT_MS);
+    const report = await group.queries.stepsOf(nodeId, { workflowId, runNumber }, REPORT_MS);
     const now = group.machineTimeNow();
     for (const key of report?.waiting ?? []) progress.set(key, { startedAt: null });
     for (const { key, tookMs, heartbeat } of report?.running ?? []) {

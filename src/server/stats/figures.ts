@@ -295,7 +295,7 @@ export class ClusterFigures {
       members
         .filter(({ isConnected }) => isConnected)
         .map(async ({ nodeId }) => {
-          const stats = await group.calls.queries.statsOf(nodeId, STATS_MS);
+          const stats = await group.queries.statsOf(nodeId, STATS_MS);
           return { nodeId, stats };
         }),
     );

@@ -7,7 +7,6 @@ import {
   PromiseSettledError,
   RunEndedError,
   ValidationError,
-  WaitTimeoutError,
   WorkflowAlreadyStartedError,
   WorkflowIdConflictError,
   WorkflowNotFoundError,
@@ -19,8 +18,6 @@ import type { Failure } from "../../model/commands/command.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
-import type { RunStatusReader } from "../cache/run-status.ts";
 
 /** Restores the error with which another node has answered a call. */
 export function remoteError(failure: Failure): Error {
@@ -112,26 +109,6 @@ export function notTarget(
     existing: found === undefined ? "another workflow" : named(found),
     asked: `a run of ${JSON.stringify(workflowName)}`,
   });
-}
-
-/** Builds the error for a wait that timed out. If the run is blocked on this node, the error says why. */
-export function waitTimedOut(
-  target: RunTarget,
-  timeoutMs: number,
-  { applyLoop, engine }: { readonly applyLoop: ApplyLoop; readonly engine: RunStatusSource },
-): WaitTimeoutError {
-  const run = applyLoop.machine.targetRun(target);
-  const blockingError = run === undefined ? null : engine.runStatus.blockingError(run);
-  return new WaitTimeoutError({
-    workflowId: target.workflowId,
-    timeoutMs,
-    standstill: blockingError,
-  });
-}
-
-/** Reports why a run is blocked. */
-interface RunStatusSource {
-  readonly runStatus: Pick<RunStatusReader, "blockingError">;
 }
 
 /** Describes a call on a run. */

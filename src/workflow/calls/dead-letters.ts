@@ -1,18 +1,18 @@
 /** Retries and discards the dead letters of graphs, and finds those that an older version has left. */
+
 import { eachConcurrently } from "../../api/bulk.ts";
 import type { DeadLetter } from "../../api/description.ts";
-import type { CallBounds, RunTarget, WorkflowService } from "../../api/service.ts";
+import type { CallBounds, RunTarget } from "../../api/service.ts";
 import { HandlerNotFoundError, InvalidArgumentError } from "../../errors/index.ts";
 import { GRAPH_QUERIES } from "../../model/base/names.ts";
 import { rulesOf } from "../../model/base/replay-rules.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
 import { isRecordedAsSuspended } from "../cache/eviction.ts";
-import type { RunStatusReader } from "../cache/run-status.ts";
 import { signalRequestId } from "../execution/context/send-ids.ts";
 import type { ChildrenChoice } from "../execution/node-children.ts";
 import { readStart } from "../leader/run-ends.ts";
+import type { CallContext, GroupParts } from "./call-context.ts";
+import { queryRun, signalRun } from "./run-calls.ts";
 
 const CONCURRENCY = 16;
 
@@ -28,7 +28,7 @@ export interface DeadLetterRequest {
 
 /** Sends a signal for each dead letter, and resolves with their number. @throws {InvalidArgumentError} if none needs `children`. */
 export async function settleDeadLetters(
-  calls: Pick<WorkflowService, "query" | "signal">,
+  context: CallContext,
   { target, action, children, matches = () => true }: DeadLetterRequest,
   bounds: CallBounds,
 ): Promise<number> {
@@ -39,7 +39,7 @@ export async function settleDeadLetters(
     for (let known = -1; known < all.length; ) {
       known = all.length;
       const request = { name: GRAPH_QUERIES.deadLetters, input: encoded(known) };
-      const page = await calls.query(target, request, bounds);
+      const page = await queryRun(context, target, request, bounds);
       all.push(...(decodePayload(page, action) as DeadLetter[]));
     }
   } catch (error) {
@@ -57,7 +57,7 @@ export async function settleDeadLetters(
     const signal = { name: `${action}Node`, payload, signalId: null };
     const requestId = bounds.requestId && letterRequestId(bounds.requestId, label);
     // These signals can make a long graph continue as new.
-    return calls.signal({ ...target, follow: true }, signal, { ...bounds, requestId });
+    return signalRun(context, { ...target, follow: true }, signal, { ...bounds, requestId });
   };
   await eachConcurrently(chosen.slice(0, -1).values(), CONCURRENCY, (letter) => send(letter));
   for (const last of chosen.slice(-1)) await send(last, "");
@@ -74,13 +74,12 @@ export function letterRequestId(requestId: Uint8Array, id = ""): Uint8Array {
  * version did not, and nothing else would load such a run.
  */
 export async function loadOlderGraphs(
-  { applyLoop, scheduler }: { readonly applyLoop: ApplyLoop; readonly scheduler: Scheduler },
-  runStatus: Pick<RunStatusReader, "isGraph" | "inspect">,
+  { applyLoop, scheduler, engine }: GroupParts,
   definition: { readonly name: string; readonly version: number },
 ): Promise<void> {
   const { dispatchTerm: term, machine } = applyLoop;
   const { name: workflowName, version: workflowVersion } = definition;
-  if (term === null || !runStatus.isGraph({ workflowName, workflowVersion })) return;
+  if (term === null || !engine.runStatus.isGraph({ workflowName, workflowVersion })) return;
   const isOwn = (run: { workflowName: string; workflowVersion: number }): boolean =>
     run.workflowName === workflowName && run.workflowVersion === workflowVersion;
   for (const run of [...machine.activeRuns()].filter(isOwn)) {
@@ -89,6 +88,6 @@ export async function loadOlderGraphs(
     if (machine.activeRun(run.workflowId) !== run || !isRecordedAsSuspended(run)) continue;
     const { rules, input } = readStart(applyLoop.overlay, run);
     if (!rulesOf(rules).notesDeadLetters && Buffer.from(input).includes('"keepsDeadLetters":true'))
-      await runStatus.inspect(run);
+      await engine.runStatus.inspect(run);
   }
 }

@@ -22,7 +22,6 @@ import { RETIRE_REQUESTS_MAX } from "../../model/base/limits.ts";
 import { isChildKey } from "../../model/base/operation-key.ts";
 import {
   decodeCommand,
-  encodeCommand,
   type ParentRef,
   type RunDelete,
   type RunDismiss,
@@ -41,43 +40,40 @@ import {
 import type { KeyRange } from "../../model/state/state-reader.ts";
 import { readRow } from "../../model/state/state-rows.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
-import type { ForkCallOptions } from "./fork-calls.ts";
-import type { CallDependencies } from "./proposed-call.ts";
-
-type Options = Pick<ForkCallOptions, "ids" | "applyLoop" | "reader" | "caughtUp" | "propose"> &
-  Pick<CallDependencies, "proposals">;
+import type { CallContext, GroupParts } from "./call-context.ts";
 
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
 
 /** Dismisses a run and its failed children; with `keepDebts`, not those that owe something. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
 export async function dismissRun(
+  context: CallContext,
   {
     target,
     reason,
     keepDebts,
   }: Readonly<{ target: RunTarget; reason: string; keepDebts: boolean }>,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
-  const requestId = await newRequest("RunDismiss", target, bounds, options);
+  const requestId = await newRequest(context, "RunDismiss", target, bounds);
   if (requestId === null) return;
-  const run = foundRun(options.applyLoop.machine, target);
+  const run = foundRun(context.parts.applyLoop.machine, target);
   if (run.status === "running") throw new RunNotEndedError({ ...run, call: "dismiss" });
   const dismiss = ({ workflowId, runNumber, runId }: RunView): Promise<void> =>
     propose(
+      context,
       { type: "RunDismiss", workflowId, runNumber, runId, requestId, reason },
       bounds,
-      options,
     );
-  const children = (await failedBelow(run, options)).filter((one) => !keepDebts || !debtOf(one));
+  const failed = await failedBelow(run, context.parts);
+  const children = failed.filter((one) => !keepDebts || !debtOf(one));
   await eachConcurrently(children.values(), CONCURRENCY, dismiss);
   await dismiss(run);
 }
 
 /** Returns the failed children of a failed run, and theirs, that need attention. */
-async function failedBelow(run: RunView, options: Options): Promise<RunView[]> {
-  const { machine } = options.applyLoop;
+async function failedBelow(run: RunView, parts: GroupParts): Promise<RunView[]> {
+  const { machine } = parts.applyLoop;
   if (run.status !== "failed" || !machine.isNewest(run)) return [];
   // A resumed child names the run that first started it.
   let parents = [run];
@@ -88,7 +84,7 @@ async function failedBelow(run: RunView, options: Options): Promise<RunView[]> {
   }
   let below: RunView[] = [];
   while (parents.length > 0) {
-    parents = (await childrenOf(parents, options)).filter(({ status }) => status === "failed");
+    parents = (await childrenOf(parents, parts)).filter(({ status }) => status === "failed");
     below = below.concat(parents);
   }
   return below.filter((child) => isOpenFailure(child) && machine.isNewest(child));
@@ -104,21 +100,22 @@ export interface Deletion {
 
 /** Deletes runs. The timeout applies to each command. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
 export async function deleteRuns(
+  context: CallContext,
   deletion: Deletion,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
+  const { parts } = context;
   const { target, children } = deletion;
-  const requestId = await newRequest("RunDelete", target, bounds, options);
+  const requestId = await newRequest(context, "RunDelete", target, bounds);
   if (requestId === null) return;
-  const find = (): Promise<RunView[][]> => findGenerations(deletion, options);
+  const find = (): Promise<RunView[][]> => findGenerations(deletion, parts);
   let generations = await find();
-  const canUnmark = options.proposals.knownLevel >= LEVELS.wholeDeletes;
+  const canUnmark = parts.proposals.knownLevel >= LEVELS.wholeDeletes;
   const isDecided = canUnmark && children && generations.flat().length > 1 ? true : undefined;
   const marked: RunView[] = [];
   const mark = async (run: RunView): Promise<void> => {
-    await proposeMark(run, { requestId, onlyMarks: true }, bounds, options);
-    checkAccepted(run, options, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
+    await proposeMark(context, run, { requestId, onlyMarks: true }, bounds);
+    checkAccepted(run, parts, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
     // The mark of an interrupted call stays, because that call may have deleted children.
     if ((run.flags & RUN_FLAGS.deleting) === 0) marked.push(run);
   };
@@ -126,13 +123,13 @@ export async function deleteRuns(
     for (;;) {
       for (const runs of generations.slice(isDecided ? 0 : 1).toReversed())
         await eachConcurrently(runs.values(), CONCURRENCY, mark);
-      if (!generations.flat().some((run) => wasForkedSince(run, options))) break;
+      if (!generations.flat().some((run) => wasForkedSince(run, parts))) break;
       generations = await find();
     }
   } catch (error) {
     if (canUnmark && error instanceof RunNotEndedError) {
       await eachConcurrently(marked.values(), CONCURRENCY, (run) =>
-        proposeMark(run, { requestId, unmarks: true }, bounds, options),
+        proposeMark(context, run, { requestId, unmarks: true }, bounds),
       );
     }
     throw error;
@@ -141,19 +138,19 @@ export async function deleteRuns(
   if (last === undefined) throw new WorkflowNotFoundError(target);
   for (const runs of generations) {
     await eachConcurrently(runs.values(), CONCURRENCY, (run) =>
-      deleteRun(run, { requestId, isDecided }, bounds, options),
+      deleteRun(context, run, { requestId, isDecided }, bounds),
     );
   }
-  await deleteRun(last, { requestId, isDecided, isLast: true }, bounds, options);
+  await deleteRun(context, last, { requestId, isDecided, isLast: true }, bounds);
 }
 
 /** Returns the runs to delete, the deepest children first. @throws {RunNotEndedError} */
 async function findGenerations(
   { target, children, last }: Deletion,
-  options: Options,
+  parts: GroupParts,
 ): Promise<RunView[][]> {
   const generations: RunView[][] = [];
-  let runs = await targetRuns(target, options);
+  let runs = await targetRuns(target, parts);
   const { runNumber, startedAt } = runs.at(-1) ?? {};
   if (last && (last.runNumber !== runNumber || last.startedAt !== startedAt)) return [];
   const seen = new Set(runs.map(({ runId }) => runId.join()));
@@ -162,10 +159,10 @@ async function findGenerations(
     if (open !== undefined) throw new RunNotEndedError({ ...open, call: "delete" });
     generations.unshift(runs);
     if (!children) break;
-    const forks = generations.length > 1 ? await forksOf(runs, options) : [];
+    const forks = generations.length > 1 ? await forksOf(runs, parts) : [];
     const below = [
-      ...(await childrenOf(runs, options)),
-      ...(await handlerRuns(runs, options)),
+      ...(await childrenOf(runs, parts)),
+      ...(await handlerRuns(runs, parts)),
       ...forks,
     ];
     runs = below.filter(({ runId }) => !seen.has(runId.join()) && seen.add(runId.join()));
@@ -174,93 +171,91 @@ async function findGenerations(
 }
 
 /** Returns the newest fork of each run, whatever its workflow id, with its continuations. */
-async function forksOf(sources: readonly RunView[], options: Options): Promise<RunView[]> {
+async function forksOf(sources: readonly RunView[], parts: GroupParts): Promise<RunView[]> {
   const forks: RunView[] = [];
   for (const { forkedTo, runId } of sources) {
     const fork =
-      forkedTo && options.applyLoop.machine.findRun(forkedTo.workflowId, forkedTo.runNumber);
-    const start = fork && options.reader.eventAt(fork, 0)?.command;
+      forkedTo && parts.applyLoop.machine.findRun(forkedTo.workflowId, forkedTo.runNumber);
+    const start = fork && parts.reader.eventAt(fork, 0)?.command;
     // Another run may have the number of a deleted fork.
     if (forkedTo && start?.type === "RunStart" && start.forkedFrom?.runId.join() === runId.join())
-      for (const run of await targetRuns({ ...forkedTo, follow: true }, options)) forks.push(run);
+      for (const run of await targetRuns({ ...forkedTo, follow: true }, parts)) forks.push(run);
   }
   return forks;
 }
 
-function wasForkedSince({ workflowId, runNumber, forkedTo }: RunView, options: Options): boolean {
-  const to = options.applyLoop.machine.findRun(workflowId, runNumber)?.forkedTo;
+function wasForkedSince({ workflowId, runNumber, forkedTo }: RunView, parts: GroupParts): boolean {
+  const to = parts.applyLoop.machine.findRun(workflowId, runNumber)?.forkedTo;
   return to?.workflowId === workflowId && to.runNumber !== forkedTo?.runNumber;
 }
 
 /** Catches up, and returns the request id of a call; null if the call is a repeat of one that is done. */
 async function newRequest(
+  context: CallContext,
   type: "RunDelete" | "RunDismiss",
   { workflowId }: RunTarget,
   bounds: CallBounds,
-  options: Options,
 ): Promise<Uint8Array | null> {
-  await options.caughtUp();
-  const requestId = bounds.requestId ?? options.ids.id16();
-  return options.applyLoop.machine.requestResult({ type, workflowId, requestId }) === undefined
-    ? requestId
-    : null;
+  await context.caughtUp(bounds);
+  const requestId = context.requestId(bounds);
+  const first = context.parts.applyLoop.machine.requestResult({ type, workflowId, requestId });
+  return first === undefined ? requestId : null;
 }
 
 /** Returns all runs of the id, or one run with the continuations that the target follows. */
-async function targetRuns(target: RunTarget, options: Options): Promise<RunView[]> {
+async function targetRuns(target: RunTarget, parts: GroupParts): Promise<RunView[]> {
   const { workflowId, runNumber } = target;
   if (runNumber === null) {
-    const runs = await storedRuns(workflowId, options);
+    const runs = await storedRuns(workflowId, parts);
     const newest = runs.at(-1);
     if (newest !== undefined && !isTargetWorkflow(newest, target)) throw notTarget(target, newest);
     return runs;
   }
-  const last = foundRun(options.applyLoop.machine, target);
+  const last = foundRun(parts.applyLoop.machine, target);
   if (last.runNumber === runNumber) return [last];
-  const runs = await storedRuns(workflowId, options);
+  const runs = await storedRuns(workflowId, parts);
   return runs.filter((run) => run.runNumber >= runNumber && run.runNumber <= last.runNumber);
 }
 
-async function storedRuns(workflowId: string, options: Options): Promise<RunView[]> {
+async function storedRuns(workflowId: string, parts: GroupParts): Promise<RunView[]> {
   const runs: RunView[] = [];
-  await forEachKey(runsOf(workflowId), options, (key) => {
-    const run = options.applyLoop.machine.findRun(workflowId, parseRunKey(key).runNumber);
+  await forEachKey(runsOf(workflowId), parts, (key) => {
+    const run = parts.applyLoop.machine.findRun(workflowId, parseRunKey(key).runNumber);
     if (run !== undefined) runs.push(run);
   });
   return runs;
 }
 
 /** Returns the runs whose start names one of `parents`: children, with their continuations and forks of the same id. */
-async function childrenOf(parents: readonly RunView[], options: Options): Promise<RunView[]> {
+async function childrenOf(parents: readonly RunView[], parts: GroupParts): Promise<RunView[]> {
   const parentIds = new Set(parents.map(({ runId }) => runId.join()));
   const candidates = new Set<string>();
-  for (const parent of parents)
-    await addCandidates(parent, { ids: candidates, parentIds }, options);
+  for (const parent of parents) await addCandidates(parent, { ids: candidates, parentIds }, parts);
   const children: RunView[] = [];
   for (const workflowId of candidates) {
-    for (const run of await storedRuns(workflowId, options)) {
-      if (parentIds.has(firstParent(run, options)?.runId.join() ?? "")) children.push(run);
+    for (const run of await storedRuns(workflowId, parts)) {
+      if (parentIds.has(firstParent(run, parts)?.runId.join() ?? "")) children.push(run);
     }
   }
   return children;
 }
 
 /** Returns the runs of the `onFailure` workflows that `runs` have started. @throws {RunNotEndedError} */
-async function handlerRuns(runs: readonly RunView[], options: Options): Promise<RunView[]> {
+async function handlerRuns(runs: readonly RunView[], parts: GroupParts): Promise<RunView[]> {
   const handlers: RunView[] = [];
   for (const run of runs) {
     if ((run.flags & RUN_FLAGS.hasFailureHandler) === 0) continue;
     const workflowId = handlerId(run);
     // A start that is still in the outbox counts as an open run, unless the delete drops it.
-    if (isHandlerDue(run, options.applyLoop.overlay) && !isHandlerHeld(run, options))
+    if (isHandlerDue(run, parts.applyLoop.overlay) && !isHandlerHeld(run, parts))
       throw new RunNotEndedError({ workflowId, call: "delete" });
-    for (const handler of await storedRuns(workflowId, options)) handlers.push(handler);
+    for (const handler of await storedRuns(workflowId, parts)) handlers.push(handler);
   }
   return handlers;
 }
 
 /** True if a run's handler waits for the end of a hold. Outside of one it is about to start, and a delete must not race with that. */
-function isHandlerHeld(run: RunView, { applyLoop }: Options): boolean {
+function isHandlerHeld(run: RunView, { applyLoop }: GroupParts): boolean {
   return applyLoop.machine.hold !== null && isHandlerDue(run, applyLoop.overlay);
 }
 
@@ -268,7 +263,7 @@ function isHandlerHeld(run: RunView, { applyLoop }: Options): boolean {
 export async function heldHandlers({
   machine,
   overlay,
-}: Pick<Options["applyLoop"], "machine" | "overlay">): Promise<
+}: Pick<GroupParts["applyLoop"], "machine" | "overlay">): Promise<
   (DueHandler & { readonly runId: Uint8Array })[]
 > {
   if (machine.hold === null) return [];
@@ -289,18 +284,24 @@ export async function heldHandlers({
   return handlers;
 }
 
+/** Catches up, and returns the handlers that the end of the hold will start. */
+export async function dueHandlers(context: CallContext, bounds: CallBounds): Promise<DueHandler[]> {
+  await context.caughtUp(bounds);
+  return (await heldHandlers(context.parts.applyLoop)).map(({ runId: _id, ...due }) => due);
+}
+
 /** Drops the held handlers of a workflow id, or with null all. Returns their number. */
 export async function dropHandlers(
+  context: CallContext,
   id: string | null,
   bounds: CallBounds,
-  options: Options,
 ): Promise<number> {
-  await options.caughtUp();
-  const all = await heldHandlers(options.applyLoop);
+  await context.caughtUp(bounds);
+  const all = await heldHandlers(context.parts.applyLoop);
   const handlers = all.filter(({ workflowId }) => id === null || workflowId === id);
   await eachConcurrently(handlers.values(), CONCURRENCY, ({ workflowId, runNumber, runId }) => {
-    const call = { requestId: options.ids.id16(), reason: "", onlyHandler: true };
-    return propose({ type: "RunDismiss", workflowId, runNumber, runId, ...call }, bounds, options);
+    const call = { requestId: context.parts.ids.id16(), reason: "", onlyHandler: true };
+    return propose(context, { type: "RunDismiss", workflowId, runNumber, runId, ...call }, bounds);
   });
   return handlers.length;
 }
@@ -316,20 +317,20 @@ interface Search {
  * among the runs that started at that time. If a child is gone, its continuations and children are
  * among the runs that started while the run waited for it.
  */
-async function addCandidates(run: RunView, search: Search, options: Options): Promise<void> {
+async function addCandidates(run: RunView, search: Search, parts: GroupParts): Promise<void> {
   const { ids, parentIds } = search;
   const starts = new Map<string, { readonly time: number; readonly isOwn: boolean }>();
   const lost = { from: Infinity, through: 0 };
   let siblings: RunView[] | undefined;
   for (let from = 0; ; ) {
-    const { events, isLast } = await options.reader.events(run, from);
+    const { events, isLast } = await parts.reader.events(run, from);
     for (const { command, machineTime: time, seq } of events) {
       from = seq + 1;
       if (command.type === "Sent" && command.outcome === "started" && isChildKey(command.key)) {
         const starter = command.runId.join();
         // A fork inherits the children of the missing runs of its id.
         if (command.workflowId === run.workflowId && !parentIds.has(starter)) {
-          siblings ??= await storedRuns(run.workflowId, options);
+          siblings ??= await storedRuns(run.workflowId, parts);
           if (!siblings.some(({ runId }) => runId.join() === starter)) parentIds.add(starter);
         }
         starts.set(command.key, { time, isOwn: parentIds.has(starter) });
@@ -342,7 +343,7 @@ async function addCandidates(run: RunView, search: Search, options: Options): Pr
       ids.add(end.workflowId);
       const childId = "runId" in end ? end.runId?.join() : undefined;
       if (start?.isOwn !== true || childId === undefined) continue;
-      const stored = await storedRuns(end.workflowId, options);
+      const stored = await storedRuns(end.workflowId, parts);
       if (stored.some(({ runId }) => runId.join() === childId)) continue;
       parentIds.add(childId);
       Object.assign(lost, { from: Math.min(lost.from, start.time), through: time });
@@ -350,7 +351,7 @@ async function addCandidates(run: RunView, search: Search, options: Options): Pr
     if (isLast || events.length === 0) break;
   }
   for (const time of new Set(Array.from(starts.values(), ({ time }) => time))) {
-    await forEachChild({ from: time, through: time }, options, (workflowId, parent) => {
+    await forEachChild({ from: time, through: time }, parts, (workflowId, parent) => {
       ids.add(workflowId);
       if (parent.workflowId === run.workflowId) starts.delete(parent.key);
     });
@@ -358,7 +359,7 @@ async function addCandidates(run: RunView, search: Search, options: Options): Pr
   for (const { time } of starts.values())
     Object.assign(lost, { from: Math.min(lost.from, time), through: run.closedAt });
   if (lost.from > lost.through) return;
-  await forEachChild(lost, options, (workflowId, { runId }) => {
+  await forEachChild(lost, parts, (workflowId, { runId }) => {
     if (parentIds.has(runId.join())) ids.add(workflowId);
   });
 }
@@ -366,35 +367,35 @@ async function addCandidates(run: RunView, search: Search, options: Options): Pr
 /** Visits the runs that have a parent and started in a period. */
 async function forEachChild(
   { from, through }: { readonly from: number; readonly through: number },
-  options: Options,
+  parts: GroupParts,
   visit: (workflowId: string, parent: ParentRef) => void,
 ): Promise<void> {
   const span = { startedFrom: from, startedBefore: through + 1, below: null };
   for (const status of RUN_STATUSES) {
-    await forEachKey(statusRange(status, span), options, (key) => {
+    await forEachKey(statusRange(status, span), parts, (key) => {
       const { workflowId, runNumber } = parseStatusKey(key);
-      const run = options.applyLoop.machine.findRun(workflowId, runNumber);
-      const parent = run && firstParent(run, options);
+      const run = parts.applyLoop.machine.findRun(workflowId, runNumber);
+      const parent = run && firstParent(run, parts);
       if (parent !== undefined) visit(workflowId, parent);
     });
   }
 }
 
 /** Returns the parent that a run's start names. */
-function firstParent(run: RunView, { reader }: Options): ParentRef | undefined {
+function firstParent(run: RunView, { reader }: GroupParts): ParentRef | undefined {
   const start = reader.eventAt(run, 0)?.command;
   return start?.type === "RunStart" ? start.parent : undefined;
 }
 
 /** Sets or clears the mark that keeps a run from being forked. */
 function proposeMark(
+  context: CallContext,
   { workflowId, runNumber, runId }: RunView,
   call: Pick<RunDelete, "requestId" | "onlyMarks" | "unmarks">,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
   const mark = { workflowId, runNumber, runId, held: [], ...call };
-  return propose({ type: "RunDelete", ...mark }, bounds, options);
+  return propose(context, { type: "RunDelete", ...mark }, bounds);
 }
 
 /**
@@ -403,7 +404,7 @@ function proposeMark(
  */
 function checkAccepted(
   { workflowId, runNumber, runId }: RunView,
-  { applyLoop }: Options,
+  { applyLoop }: GroupParts,
   isAccepted: (run: RunView) => boolean,
 ): boolean {
   const found = applyLoop.machine.findRun(workflowId, runNumber);
@@ -413,45 +414,43 @@ function checkAccepted(
 }
 
 async function deleteRun(
+  context: CallContext,
   run: RunView,
   call: Pick<RunDelete, "requestId" | "isLast" | "isDecided">,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
+  const { parts } = context;
   const { workflowId, runNumber, runId, flags } = run;
   const name = {
     workflowId,
     runNumber,
-    ...(isHandlerHeld(run, options) && { dropsHandler: true }),
+    ...(isHandlerHeld(run, parts) && { dropsHandler: true }),
   };
-  const held: Uint8Array[] = [];
+  // The command lists the request ids that the run retains, so that they go with it. The log calls them `held`.
+  const retained: Uint8Array[] = [];
   if ((flags & RUN_FLAGS.holdsRequests) !== 0) {
-    await forEachKey(heldOf(name), options, (key) => held.push(parseHeldKey(key)));
+    await forEachKey(heldOf(name), parts, (key) => retained.push(parseHeldKey(key)));
   }
   do {
-    const part = { held: held.splice(0, RETIRE_REQUESTS_MAX), holdsMore: held.length > 0 };
-    await propose({ type: "RunDelete", ...name, runId, ...call, ...part }, bounds, options);
-  } while (checkAccepted(run, options, ({ retentionMs }) => retentionMs === DELETED_RETENTION_MS));
+    const part = { held: retained.splice(0, RETIRE_REQUESTS_MAX), holdsMore: retained.length > 0 };
+    await propose(context, { type: "RunDelete", ...name, runId, ...call, ...part }, bounds);
+  } while (checkAccepted(run, parts, ({ retentionMs }) => retentionMs === DELETED_RETENTION_MS));
 }
 
 async function forEachKey(
   range: KeyRange,
-  { applyLoop }: Options,
+  { applyLoop }: GroupParts,
   visit: (key: string) => unknown,
 ): Promise<void> {
   for await (const page of applyLoop.overlay.scan(range)) for (const { key } of page) visit(key);
 }
 
-async function propose(
+function propose(
+  context: CallContext,
   command: RunDelete | RunDismiss,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
   const call = command.type === "RunDelete" ? "delete" : "dismissal";
-  await options.propose(bounds, {
-    encode: () => encodeCommand(command),
-    request: null,
-    name: `${call} of ${JSON.stringify(command.workflowId)}`,
-    answer: (result) => result,
-  });
+  const name = `${call} of ${JSON.stringify(command.workflowId)}`;
+  return context.proposeCommand(command, name, bounds);
 }

@@ -13,7 +13,6 @@ import { startsHandler } from "../../machine/failure-handlers.ts";
 import { mixed } from "../../machine/forks.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { LEVELS } from "../../model/base/levels.ts";
-import type { HistoryLimits } from "../../model/base/limits.ts";
 import { rulesAt, rulesOf } from "../../model/base/replay-rules.ts";
 import {
   type EarlierSeed,
@@ -24,22 +23,18 @@ import {
   type RunStart,
   type SeqRange,
   START_KEY,
-  type TerminateCall,
 } from "../../model/commands/command.ts";
 import { isNoHandler, nextFailureHandler } from "../../model/commands/failure-handler.ts";
 import { keyOwnerIn } from "../../model/commands/fork-checks.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { invariant } from "../../util/assert.ts";
-import type { IdSource } from "../../util/ids.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
 import type { ApplyLoop } from "../apply/apply-loop.ts";
-import type { RunStatusReader } from "../cache/run-status.ts";
 import { startsImmediately } from "../execution/function-execution.ts";
-import type { Registry } from "../execution/registry.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
+import type { CallContext, GroupParts } from "./call-context.ts";
 import {
   type EventSummary,
   hasFailed,
@@ -70,27 +65,7 @@ import {
   relativesOf,
 } from "./fork-relatives.ts";
 import { sagaOf } from "./fork-undo.ts";
-import type { Accept, ProposedCallOptions } from "./proposed-call.ts";
-import type { RunReader } from "./run-reader.ts";
-
-export interface ForkCallOptions {
-  readonly nodeId?: string | undefined;
-  readonly logger: Logger;
-  readonly ids: IdSource;
-  readonly applyLoop: ApplyLoop;
-  readonly reader: RunReader;
-  readonly registry: Pick<Registry, "get">;
-  readonly historyLimits: HistoryLimits;
-  readonly payloadBytesMax: number;
-  /** Resolves when everything acknowledged before is applied here. */
-  readonly caughtUp: () => Promise<void>;
-  readonly scheduler: Scheduler;
-  readonly acceptOf: (fork: RunFork) => Accept | undefined;
-  readonly propose: (
-    bounds: CallBounds,
-    options: ProposedCallOptions<CommandResult>,
-  ) => Promise<CommandResult>;
-}
+import { controlRun } from "./run-calls.ts";
 
 /** A fork call in progress on this node. */
 export interface PendingFork {
@@ -100,75 +75,66 @@ export interface PendingFork {
   readonly done: Promise<unknown>;
 }
 
-/** The dependencies of building a fork. */
-type PrepareOptions = Pick<
-  ForkCallOptions,
-  "ids" | "applyLoop" | "reader" | "registry" | "historyLimits" | "payloadBytesMax"
->;
-
 /** Starts a run with events of another one. */
 export async function forkRun(
+  context: CallContext,
   { target, ...asked }: ForkRequest & { readonly target: RunTarget },
   bounds: CallBounds,
-  options: ForkCallOptions & {
-    readonly forks: Set<PendingFork>;
-    readonly engine: { readonly runStatus: Pick<RunStatusReader, "inspect"> };
-    readonly end: (call: TerminateCall, bounds: CallBounds) => Promise<void>;
-  },
+  forks: Set<PendingFork>,
 ): Promise<RunName> {
-  const from = options.scheduler.now();
+  const { parts } = context;
+  const from = parts.scheduler.now();
   const request = withNamedFailure(asked);
-  await options.caughtUp();
-  const { machine } = options.applyLoop;
+  await context.caughtUp(bounds);
+  const { machine } = parts.applyLoop;
   const workflowId = request.workflowId ?? target.workflowId;
-  const requestId = bounds.requestId ?? options.ids.id16();
+  const requestId = context.requestId(bounds);
   // A repeated call would find its own fork as the newest run, and refuse to fork it.
   const first = machine.requestResult({ type: "RunStart", workflowId, requestId });
   if (first?.type === "start" && first.outcome === "started") {
     return { workflowId, runNumber: first.runNumber };
   }
   const run = foundRun(machine, target);
-  const above = ancestorsOf(run, options).map(({ parent }) => parent.workflowId);
+  const above = ancestorsOf(run, parts).map(({ parent }) => parent.workflowId);
   // Related forks take turns in the order of their calls, so that a bulk repair, which names children first, passes their results up.
   // Apply refuses the stale plans of forks through different nodes, but gives them no order.
-  const related = [...options.forks].filter(
+  const related = [...forks].filter(
     (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
   );
   const fork = async (): Promise<RunName> => {
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
     for (;;) {
-      const active = options.applyLoop.machine.activeRun(workflowId);
+      const active = parts.applyLoop.machine.activeRun(workflowId);
       // This node knows that a fork is blocked once it has replayed it.
       if (active !== undefined && workflowId === target.workflowId)
-        await options.engine.runStatus.inspect(active);
-      const source = foundRun(options.applyLoop.machine, target);
-      const relatives = await relativesOf(source, request, options);
-      if (workflowId === source.workflowId) await checkSuccessor(source, request, options);
-      else await checkCopy(source, request, options);
-      const prepared = await prepareFork(source, { ...request, workflowId, requestId }, options);
+        await parts.engine.runStatus.inspect(active);
+      const source = foundRun(parts.applyLoop.machine, target);
+      const relatives = await relativesOf(source, request, parts);
+      if (workflowId === source.workflowId) await checkSuccessor(source, request, parts);
+      else await checkCopy(source, request, parts);
+      const prepared = await prepareFork(source, { ...request, workflowId, requestId }, parts);
       const command = { ...prepared.command, relatives };
-      const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
-      const newest = options.applyLoop.machine.findRun(workflowId);
-      if (workflowId === source.workflowId && newest && asReplaced(newest, options) !== newest) {
+      const timeoutMs = bounds.timeoutMs - (parts.scheduler.now() - from);
+      const newest = parts.applyLoop.machine.findRun(workflowId);
+      if (workflowId === source.workflowId && newest && asReplaced(newest, parts) !== newest) {
         // The plan is not refused, so the blocked fork may go. Its end shows which attempts were in flight, so the plan is made again.
-        const call = { workflowId, runNumber: newest.runNumber, requestId: options.ids.id16() };
         const reason = "it was blocked, and the next fork replaces it";
-        await options.end(
-          { type: "Terminate", ...call, reason, isReplaced: true },
-          { ...bounds, timeoutMs },
-        );
+        const call = { workflowId, runNumber: newest.runNumber, reason, isReplaced: true };
+        // The caller's request id belongs to the fork, so the termination gets its own.
+        const left = { ...bounds, timeoutMs, requestId: undefined };
+        await controlRun(context, { type: "Terminate", ...call }, left);
         continue;
       }
-      const forked = await proposeFork({ ...prepared, command }, { ...bounds, timeoutMs }, options);
+      const forked = await proposeFork(context, { ...prepared, command }, { ...bounds, timeoutMs });
       // Number 0 stands for a stale plan. The deadline of the proposal ends the loop.
       if (forked.runNumber === 0) continue;
-      logRepeats(prepared.command, options.logger);
+      logRepeats(prepared.command, parts.logger);
       return forked;
     }
   };
   const pending = { workflowId: run.workflowId, above, done: fork() };
-  options.forks.add(pending);
-  return pending.done.finally(() => options.forks.delete(pending));
+  forks.add(pending);
+  return pending.done.finally(() => forks.delete(pending));
 }
 
 type Request = ForkRequest & { readonly failure?: string | undefined };
@@ -215,34 +181,36 @@ export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailu
 export async function previewFork(
   run: RunView,
   asked: ForkRequest,
-  options: PrepareOptions,
+  parts: GroupParts,
 ): Promise<ForkRepeats> {
+  // This node knows that a fork is blocked once it has replayed it.
+  if (run.status === "running") await parts.engine.runStatus.inspect(run);
   const request = withNamedFailure(asked);
   const workflowId = request.workflowId ?? run.workflowId;
-  if (workflowId === run.workflowId) await checkSuccessor(run, request, options);
-  else if (options.applyLoop.machine.activeRun(workflowId) !== undefined)
+  if (workflowId === run.workflowId) await checkSuccessor(run, request, parts);
+  else if (parts.applyLoop.machine.activeRun(workflowId) !== undefined)
     throw new WorkflowAlreadyStartedError({ workflowId, status: "running" });
-  else await checkCopy(run, request, options);
-  const requestId = options.ids.id16();
+  else await checkCopy(run, request, parts);
+  const requestId = parts.ids.id16();
   const { events, plan, command } = await prepareFork(
     run,
     { ...request, workflowId, requestId },
-    options,
+    parts,
   );
-  const start = options.reader.eventAt(run, 0)?.command;
+  const start = parts.reader.eventAt(run, 0)?.command;
   const { onFailure } = start?.type === "RunStart" ? start : {};
   const isHandled =
     run.status !== "running" &&
     onFailure !== undefined &&
     !isNoHandler(onFailure) &&
-    startsHandler(run.status, options.reader.lastCommand(run));
+    startsHandler(run.status, parts.reader.lastCommand(run));
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const ended = new Set(taken.filter(({ type }) => type === "Checkpoint").map(({ key }) => key));
   const repeated = repeatedKeys(events, plan);
   const { newKeys = [], restartedChildren = [] } = command.start.forkedFrom.inherited ?? {};
   const owed = owedCompensations(taken).flatMap(({ key }) => (ended.has(key) ? [key] : []));
   const { openChildren, afterFailure, caught } = plan;
-  const isPassedOn = levelOfAll(options.applyLoop.machine.members().members) >= LEVELS.forkChecks;
+  const isPassedOn = levelOfAll(parts.applyLoop.machine.members().members) >= LEVELS.forkChecks;
   const forChildren = isPassedOn ? request.afterFailure : undefined;
   const lists = { repeated, openChildren, afterFailure, caught, newKeys, restartedChildren, owed };
   return { ...lists, isHandled, forChildren };
@@ -255,15 +223,15 @@ export async function previewFork(
 export async function childFork(
   workflowId: string,
   afterFailure: ForkRequest["afterFailure"],
-  options: PrepareOptions & Pick<ForkCallOptions, "logger">,
+  parts: GroupParts,
 ): Promise<RunFork | null> {
-  const run = options.applyLoop.machine.findRun(workflowId);
+  const run = parts.applyLoop.machine.findRun(workflowId);
   if (run === undefined || run.status === "running" || run.status === "completed") return null;
   const same = { from: null, workflowId, workflowVersion: null, input: null, afterFailure };
   const request = { ...same, keepSignals: true, queued: true, children: "resume" } as const;
-  const prepared = await prepareFork(run, { ...request, requestId: options.ids.id16() }, options);
-  const level = levelOfAll(options.applyLoop.machine.members().members);
-  logRepeats(prepared.command, options.logger);
+  const prepared = await prepareFork(run, { ...request, requestId: parts.ids.id16() }, parts);
+  const level = levelOfAll(parts.applyLoop.machine.members().members);
+  logRepeats(prepared.command, parts.logger);
   return forkAt(prepared, Math.max(level, LEVELS.forkInheritance));
 }
 
@@ -271,7 +239,7 @@ export async function childFork(
 function answeredUpdates(
   { workflowId, runId }: RunView,
   { start, events }: Pick<PlannedFork, "start" | "events">,
-  { applyLoop }: PrepareOptions,
+  { applyLoop }: GroupParts,
 ): Set<string> {
   const inherited = start.forkedFrom?.inherited;
   const runIds = inherited === undefined ? [] : [runId, ...inherited.linkedIds];
@@ -309,11 +277,11 @@ interface PlannedFork {
 async function prepareFork(
   run: RunView,
   asked: PlannedFork["request"],
-  options: PrepareOptions,
+  parts: GroupParts,
 ): Promise<PreparedFork> {
-  const { start, events: read } = await readSourceHistory(run, options.reader);
+  const { start, events: read } = await readSourceHistory(run, parts.reader);
   const isSuccessor = asked.workflowId === run.workflowId;
-  const { status } = isSuccessor ? asReplaced(run, options) : run;
+  const { status } = isSuccessor ? asReplaced(run, parts) : run;
   const all = status === run.status ? read : [...read, terminationAt(read.length)];
   const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);
   // The retry of a compensation keeps what came after it, as a fork without `from` does.
@@ -325,14 +293,14 @@ async function prepareFork(
     throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
   }
   const request = isRetry ? { ...asked, from: null } : asked;
-  if (isRetry && isSuccessor) await checkOtherForks(run, options);
+  if (isRetry && isSuccessor) await checkOtherForks(run, parts);
   const isDefault = request.from === null;
   const copiedThrough = start.forkedFrom?.copiedThrough ?? 0;
   const hasSameInput = request.input === null || Buffer.compare(request.input, start.input) === 0;
   const repaired = new Set(
-    events.filter((event) => isDefault && isRepaired(event, options)).map(({ key }) => key),
+    events.filter((event) => isDefault && isRepaired(event, parts)).map(({ key }) => key),
   );
-  const answeredBefore = answeredUpdates(run, { start, events }, options);
+  const answeredBefore = answeredUpdates(run, { start, events }, parts);
   const checks = start.forkedFrom?.inherited?.checks;
   // Older runs owe nothing, so their dismissal says nothing of their compensations.
   const dismissedAt = rulesOf(start.rules).recordsCalls ? run.dismissedAt : undefined;
@@ -348,13 +316,13 @@ async function prepareFork(
     repaired,
     answeredBefore,
   };
-  const level = levelOfAll(options.applyLoop.machine.members().members);
+  const level = levelOfAll(parts.applyLoop.machine.members().members);
   const placeMin = level >= LEVELS.forkKeys ? 1 : 2;
   const plan = planFork(source, { ...(isInHistory ? asked : request), hasSameInput, placeMin });
   const isUntold = isDefault && request.children === undefined;
-  const restartedChildren = isUntold ? await childrenThatRepeat(source, plan, options) : [];
+  const restartedChildren = isUntold ? await childrenThatRepeat(source, plan, parts) : [];
   const planned = { run, start, events, plan, request, hasSameInput, restartedChildren };
-  const command = commandOf({ ...planned, runId: options.ids.id16() }, options);
+  const command = commandOf({ ...planned, runId: parts.ids.id16() }, parts);
   const keepsOutcomes = plan.kept.some(({ type, key }) => key !== "" && type !== "ChildEnded");
   const wasCutOff =
     run.status === "terminated" ||
@@ -370,13 +338,13 @@ async function prepareFork(
   return { command, events, plan, needsInheritance, isFresh: plan.place === 1 && !keepsOutcomes };
 }
 
-function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
+function commandOf(planned: PlannedFork, parts: GroupParts): RunFork {
   const { run, start, events, request, runId } = planned;
   const { workflowId, requestId } = request;
   const { place, kept, openChildren } = planned.plan;
   const inherited = inheritance(planned);
   const forkStart: RunFork["start"] = {
-    ...startAgain(start, request, options),
+    ...startAgain(start, request, parts),
     workflowId,
     requestId,
     runId,
@@ -390,7 +358,7 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
     },
   };
   const formerPlace = start.place ?? start.formerPlace;
-  const queueEntry = request.queued ? queueEntryOf(start, request, options) : undefined;
+  const queueEntry = request.queued ? queueEntryOf(start, request, parts) : undefined;
   const fork = {
     type: "RunFork",
     workflowId,
@@ -401,7 +369,7 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
   return place === 1
     ? {
         ...fork,
-        start: { ...forkStart, ...options.historyLimits, place: queueEntry ?? formerPlace },
+        start: { ...forkStart, ...parts.historyLimits, place: queueEntry ?? formerPlace },
       }
     : {
         ...fork,
@@ -416,20 +384,21 @@ function commandOf(planned: PlannedFork, options: PrepareOptions): RunFork {
 
 /** Proposes a fork. It belongs to the caller's trace, and links to that of the original run. */
 function proposeFork(
+  context: CallContext,
   prepared: PreparedFork,
   bounds: CallBounds,
-  { propose, acceptOf, applyLoop, logger, nodeId }: ForkCallOptions,
 ): Promise<RunName> {
+  const { applyLoop, logger, nodeId } = context.parts;
   const { command } = prepared;
   const { workflowId, requestId, start } = command;
   const fork = async (trace: string | undefined): Promise<RunName> => {
-    const result = await propose(bounds, {
+    const result = await context.propose(bounds, {
       encode: (level) =>
         encodeCommand(
           forkAt({ ...prepared, command: { ...command, start: { ...start, trace } } }, level),
         ),
       request: { type: "RunStart", workflowId, requestId },
-      acceptOf: () => acceptOf(command),
+      acceptOf: () => context.acceptOf(command),
       name: `fork of ${JSON.stringify(start.forkedFrom.workflowId)}`,
       answer: (answer) => answer,
     });
@@ -514,7 +483,7 @@ function newKeysOf(
 function queueEntryOf(
   start: RunStart,
   { workflowVersion }: ForkRequest,
-  { registry }: PrepareOptions,
+  { registry }: GroupParts,
 ): QueueEntry | undefined {
   const former = start.place ?? start.formerPlace;
   const definition = registry.get(start.workflowName, workflowVersion ?? start.workflowVersion);
@@ -624,7 +593,7 @@ function rangesOf(events: readonly EventSummary[]): SeqRange[] {
 function startAgain(
   start: RunStart,
   request: ForkRequest,
-  { payloadBytesMax: limitBytes, registry }: PrepareOptions,
+  { payloadBytesMax: limitBytes, registry }: GroupParts,
 ): RunStart {
   const { attributes, memo } = start;
   const input = request.input ?? start.input;

@@ -7,18 +7,13 @@ import { isChildKey } from "../../model/base/operation-key.ts";
 import type { ForkOrigin } from "../../model/commands/command.ts";
 import { RUN_FLAGS } from "../../model/run-record.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { GroupParts } from "./call-context.ts";
 import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./fork-events.ts";
 import { type ForkPlan, type ForkSource, repeatedKeys } from "./fork-plan.ts";
 import type { RunReader } from "./run-reader.ts";
 
-interface RelativesOptions {
-  readonly applyLoop: ApplyLoop;
-  readonly reader: RunReader;
-}
-
 /** Returns a fork that does not fit its history as the next fork sees it, which terminates it. Any other run is returned as it is. */
-export function asReplaced(run: RunView, { reader }: RelativesOptions): RunView {
+export function asReplaced(run: RunView, { reader }: GroupParts): RunView {
   return run.status === "running" && reader.replacementOf(run) !== null
     ? { ...run, status: "terminated" }
     : run;
@@ -36,20 +31,20 @@ const ANCESTORS_MAX = 16;
 export async function relativesOf(
   run: RunView,
   { from, workflowId, children }: ForkRequest,
-  options: RelativesOptions,
+  parts: GroupParts,
 ): Promise<RunName[]> {
   if (from !== null) return [];
   const newest = new Map<string, number>();
   const note = (id: string): void => {
-    if (!newest.has(id)) newest.set(id, options.applyLoop.machine.findRun(id)?.runNumber ?? 0);
+    if (!newest.has(id)) newest.set(id, parts.applyLoop.machine.findRun(id)?.runNumber ?? 0);
   };
   if ((workflowId ?? run.workflowId) === run.workflowId) {
     note(run.workflowId);
     // The id of a run that has continued as new may get new runs faster than a fork is planned.
-    for (const { parent } of ancestorsOf(run, options))
+    for (const { parent } of ancestorsOf(run, parts))
       if (parent.status !== "continuedAsNew") note(parent.workflowId);
   }
-  const events = children === "resume" ? [] : (await readSourceHistory(run, options.reader)).events;
+  const events = children === "resume" ? [] : (await readSourceHistory(run, parts.reader)).events;
   for (const { childEnd: end, outcome } of events)
     if (end !== null && "workflowId" in end && outcome !== "completed") note(end.workflowId);
   return Array.from(newest, ([id, runNumber]) => ({ workflowId: id, runNumber }));
@@ -59,19 +54,19 @@ export async function relativesOf(
 export async function checkSuccessor(
   run: RunView,
   { from }: ForkRequest,
-  options: RelativesOptions,
+  parts: GroupParts,
 ): Promise<void> {
-  const { workflowId, status } = asReplaced(run, options);
+  const { workflowId, status } = asReplaced(run, parts);
   if (status === "running") throw new WorkflowAlreadyStartedError({ workflowId, status });
   if (from !== null) return;
-  await checkOtherForks(run, options);
-  if (status !== "completed") await checkForksAbove(run, options);
+  await checkOtherForks(run, parts);
+  if (status !== "completed") await checkForksAbove(run, parts);
 }
 
 /** Returns the stored runs above a run, the nearest first, with the keys of their children. */
 export function ancestorsOf(
   run: RunView,
-  { applyLoop, reader }: RelativesOptions,
+  { applyLoop, reader }: GroupParts,
 ): { readonly parent: RunView; readonly key: string }[] {
   const ancestors = [];
   for (let child = run; ancestors.length < ANCESTORS_MAX; ) {
@@ -86,13 +81,13 @@ export function ancestorsOf(
 }
 
 /** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
-async function checkForksAbove(run: RunView, options: RelativesOptions): Promise<void> {
+async function checkForksAbove(run: RunView, parts: GroupParts): Promise<void> {
   let child = run;
-  for (const { parent, key } of ancestorsOf(run, options)) {
+  for (const { parent, key } of ancestorsOf(run, parts)) {
     for (let to = parent.forkedTo; to?.workflowId === parent.workflowId; ) {
-      const fork = options.applyLoop.machine.findRun(to.workflowId, to.runNumber);
-      const isKept = fork !== undefined && !hasRestarted(fork, child, options);
-      if (!isKept || !(await takesOver(fork, key, options.reader))) {
+      const fork = parts.applyLoop.machine.findRun(to.workflowId, to.runNumber);
+      const isKept = fork !== undefined && !hasRestarted(fork, child, parts);
+      if (!isKept || !(await takesOver(fork, key, parts.reader))) {
         const unclear = `run ${to.runNumber} of ${JSON.stringify(to.workflowId)} does its work again, in a new child, so this one can be dismissed`;
         throw new ForkRefusedError({ workflowId: run.workflowId, index: 0, unclear });
       }
@@ -103,9 +98,9 @@ async function checkForksAbove(run: RunView, options: RelativesOptions): Promise
 }
 
 /** True if a fork has started the next run of a child's workflow id, as it does for a child that ended with its parent. */
-function hasRestarted(fork: RunView, child: RunView, options: RelativesOptions): boolean {
-  const next = options.applyLoop.machine.findRun(child.workflowId, child.runNumber + 1);
-  const start = next && options.reader.eventAt(next, 0)?.command;
+function hasRestarted(fork: RunView, child: RunView, parts: GroupParts): boolean {
+  const next = parts.applyLoop.machine.findRun(child.workflowId, child.runNumber + 1);
+  const start = next && parts.reader.eventAt(next, 0)?.command;
   if (start?.type !== "RunStart" || start.forkedFrom !== undefined) return false;
   return start.parent !== undefined && Buffer.compare(start.parent.runId, fork.runId) === 0;
 }
@@ -118,8 +113,8 @@ async function takesOver(fork: RunView, key: string, reader: RunReader): Promise
 }
 
 /** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
-export async function checkOtherForks(run: RunView, options: RelativesOptions): Promise<void> {
-  const { applyLoop, reader } = options;
+export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<void> {
+  const { applyLoop, reader } = parts;
   const { workflowId } = run;
   const isLater = (to: RunName | undefined): to is RunName =>
     to?.workflowId === workflowId && to.runNumber > run.runNumber;
@@ -128,7 +123,7 @@ export async function checkOtherForks(run: RunView, options: RelativesOptions): 
   for (let source: RunView | undefined = run; source !== undefined; ) {
     for (let to = source.forkedTo; isLater(to); ) {
       const fork = applyLoop.machine.findRun(workflowId, to.runNumber);
-      if (fork === undefined || (await hadEffect(asReplaced(fork, options), reader))) {
+      if (fork === undefined || (await hadEffect(asReplaced(fork, parts), reader))) {
         const unclear = `run ${to.runNumber} has resumed it`;
         throw new ForkRefusedError({ workflowId, index: 0, unclear });
       }
@@ -140,25 +135,25 @@ export async function checkOtherForks(run: RunView, options: RelativesOptions): 
       from && applyLoop.machine.findRun(workflowId, from.runNumber);
     source = from && found && Buffer.compare(found.runId, from.runId) === 0 ? found : undefined;
   }
-  await checkResent(run, forks, options);
+  await checkResent(run, forks, parts);
 }
 
 /** Checks that a copy under another workflow id handles no message whose id the run has given back. */
 export async function checkCopy(
   run: RunView,
   { from }: ForkRequest,
-  options: RelativesOptions,
+  parts: GroupParts,
 ): Promise<void> {
   const isResumed = run.forkedTo?.workflowId === run.workflowId;
   if (from === null && run.flags & RUN_FLAGS.freedIds && !isResumed)
-    await checkResent(run, new Set(), options);
+    await checkResent(run, new Set(), parts);
 }
 
 /** @throws {ForkRefusedError} when a later run, other than these forks, has accepted one of the run's messages. */
 async function checkResent(
   run: RunView,
   forks: ReadonlySet<number>,
-  { applyLoop, reader }: RelativesOptions,
+  { applyLoop, reader }: GroupParts,
 ): Promise<void> {
   const { workflowId } = run;
   for (const { seq: index, signalId, updateId } of (await readSourceHistory(run, reader)).events) {
@@ -187,7 +182,7 @@ async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
 export async function childrenThatRepeat(
   { events, repaired }: ForkSource,
   plan: ForkPlan,
-  { applyLoop, reader }: RelativesOptions,
+  { applyLoop, reader }: GroupParts,
 ): Promise<string[]> {
   const ends = new Map(
     events.filter(({ type }) => type === "ChildEnded").map((end) => [end.key, end]),
@@ -206,11 +201,8 @@ export async function childrenThatRepeat(
 }
 
 /** True for the end of a child that has been forked since, under its own workflow id. */
-export function isRepaired(
-  { childEnd: end, key }: EventSummary,
-  options: RelativesOptions,
-): boolean {
-  const { machine } = options.applyLoop;
+export function isRepaired({ childEnd: end, key }: EventSummary, parts: GroupParts): boolean {
+  const { machine } = parts.applyLoop;
   const newest = end !== null && "workflowId" in end ? machine.findRun(end.workflowId) : undefined;
   if (end === null || newest === undefined || newest.runNumber === 1) return false;
   if ("runId" in end && end.runId && Buffer.compare(end.runId, newest.runId) === 0) return false;
@@ -219,7 +211,7 @@ export function isRepaired(
   while (before?.status === "continuedAsNew")
     before = machine.findRun(workflowId, before.runNumber - 1);
   if (before !== undefined) return before.forkedTo?.workflowId === workflowId;
-  const start = options.reader.eventAt(newest, 0)?.command;
+  const start = parts.reader.eventAt(newest, 0)?.command;
   const { forkedFrom, parent } = start?.type === "RunStart" ? start : {};
   return forkedFrom?.workflowId === workflowId && parent?.key === key;
 }

@@ -3,6 +3,7 @@
  * function if that is live when the run ends, and otherwise replays the run once. A run that an earlier release has ended is replayed when
  * one of its messages is sent again.
  */
+
 import {
   QueryFailedError,
   WorkflowNotRegisteredError,
@@ -23,10 +24,8 @@ import {
 } from "../../model/state/state-keys.ts";
 import { type MessageVerdict, verdictOf } from "../execution/unhandled.ts";
 import type { RunSlot } from "../leader/run-slot.ts";
-import type { CallDependencies } from "./proposed-call.ts";
-import type { QueryCalls, QueryCallsOptions } from "./query-calls.ts";
-
-type Options = CallDependencies & Pick<QueryCallsOptions, "logger" | "guard">;
+import type { GroupParts } from "./call-context.ts";
+import type { QueryCalls } from "./query-calls.ts";
 
 /** What this leader knew of a run when it ended. */
 interface Known {
@@ -45,7 +44,7 @@ const NOTHING_KNOWN: Known = { dispatchedThrough: Infinity, verdict: null, isStu
 
 /** The verdicts of one group. */
 export class MessageVerdicts {
-  readonly #options: Options;
+  readonly #parts: GroupParts;
   readonly #queries: QueryCalls;
   /** By run id: the facts of the runs that wait for their turn, and the verdicts in progress. */
   readonly #known = new Map<string, Known>();
@@ -53,14 +52,14 @@ export class MessageVerdicts {
   /** The last task of each lane. A caller that waits for a verdict needs no lane. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: LANES }, () => Promise.resolve());
 
-  constructor(options: Options, queries: QueryCalls) {
-    this.#options = options;
+  constructor(parts: GroupParts, queries: QueryCalls) {
+    this.#parts = parts;
     this.#queries = queries;
   }
 
   /** True if this node leads, and an ended run has no verdict. */
   isDue(run: RunView): boolean {
-    const { applyLoop, proposals } = this.#options;
+    const { applyLoop, proposals } = this.#parts;
     const mayPropose = applyLoop.term !== null && proposals.knownLevel >= LEVELS.unhandledMessages;
     return mayPropose && mayHoldUnhandled(run);
   }
@@ -93,7 +92,7 @@ export class MessageVerdicts {
 
   /** Called when this node has become the leader: decides what earlier leaders have left. */
   leads(): void {
-    const { overlay } = this.#options.applyLoop;
+    const { overlay } = this.#parts.applyLoop;
     const decideAll = async (): Promise<void> => {
       for await (const page of overlay.scan(allDueVerdicts())) {
         const runs = page.map(({ key }) => parseStatusKey(key.slice(verdictKey("").length)));
@@ -127,7 +126,7 @@ export class MessageVerdicts {
 
   /** Never rejects. */
   async #decideIfDue({ workflowId, runNumber }: RunName): Promise<void> {
-    const { applyLoop } = this.#options;
+    const { applyLoop } = this.#parts;
     try {
       await applyLoop.loaded();
       const run =
@@ -139,11 +138,11 @@ export class MessageVerdicts {
   }
 
   #isSuspect(run: RunName): boolean {
-    return this.#options.guard.suspicionOf(run) !== null;
+    return this.#parts.guard.suspicionOf(run) !== null;
   }
 
   async #store(run: RunView, known: Known): Promise<void> {
-    const { applyLoop, proposals } = this.#options;
+    const { applyLoop, proposals } = this.#parts;
     const verdict = known.verdict ?? (await this.#replayed(run, known));
     const { term } = applyLoop;
     if (verdict === null || term === null) return;
@@ -168,7 +167,7 @@ export class MessageVerdicts {
 
   /** Returns null if there is nothing to store. */
   async #replayed(run: RunView, known: Known): Promise<MessageVerdict | null> {
-    const { proposals, logger } = this.#options;
+    const { proposals, logger } = this.#parts;
     const events = await this.#queries.eventsOf(run);
     if (!events.some(({ command: { type } }) => type === "Signal" || type === "Update"))
       return null;

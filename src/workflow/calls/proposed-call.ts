@@ -6,6 +6,7 @@
  * Invariant: a call fails as refused (overloaded, too new, too large, no quorum) only if no attempt can have been applied. Otherwise it is
  * retried until its deadline, and then its outcome is unknown.
  */
+
 import {
   CancelledError,
   MalformedBytesError,
@@ -18,7 +19,7 @@ import {
   WorkflowAlreadyStartedError,
 } from "../../errors/index.ts";
 import { APPLIED } from "../../machine/batch-changes.ts";
-import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
+import type { CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
 import { COMMAND_EXTRA_BYTES } from "../../model/base/limits.ts";
 import {
@@ -31,32 +32,16 @@ import {
 import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
 import { levelOfAll } from "../../model/commands/members.ts";
 import { failureOf } from "../../model/failure.ts";
-import type { DropReason, ReplicatedLog } from "../../model/state/replicated-log.ts";
-import { unreachable } from "../../util/assert.ts";
-import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
-import type { RunStatusReader } from "../cache/run-status.ts";
-import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leader/proposals.ts";
+import type { DropReason } from "../../model/state/replicated-log.ts";
+import { invariant, unreachable } from "../../util/assert.ts";
+import type { TimerHandle } from "../../util/scheduler.ts";
+import type { ProposalOutcome, ProposalOwner, TooNew } from "../leader/proposals.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import { remoteError } from "./call-answers.ts";
+import type { GroupParts } from "./call-context.ts";
 import type { Forwarded, LeaderLink } from "./leader-link.ts";
 import type { UnhandledCalls } from "./unhandled-calls.ts";
 import { hasUpdate, type UpdateGate } from "./update-calls.ts";
-
-export interface CallDependencies {
-  readonly log: ReplicatedLog;
-  readonly applyLoop: ApplyLoop;
-  readonly proposals: Proposals;
-  readonly scheduler: Scheduler;
-  /** Used in error messages. */
-  readonly inFlightBytesMax: number;
-  /** Maximum payload bytes of a call that another node forwards here. */
-  readonly payloadBytesMax: number;
-  /** Link to leaders on other nodes; null when there are no other nodes. */
-  readonly link: LeaderLink | null;
-  /** True if the state lists members. Calls then wait while the cluster is being founded. */
-  readonly isCluster?: boolean | undefined;
-}
 
 export interface ProposedCallOptions<T> {
   /** Encodes the call for the command level that all members support. Newer fields are left out where the call works without them. */
@@ -83,7 +68,7 @@ const FORMER_LEADER_MS = 100;
 export class ProposedCall<T> implements ProposalOwner, CallHandler {
   readonly #call: BoundedCall<T>;
   readonly #options: ProposedCallOptions<T>;
-  readonly #dependencies: CallDependencies;
+  readonly #parts: GroupParts;
   #command: Uint8Array;
   /** Command level that `#command` is encoded for. */
   #encodedFor: number;
@@ -97,37 +82,32 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #timer: TimerHandle | null = null;
   #forwarding: AbortController | null = null;
 
-  constructor(
-    call: BoundedCall<T>,
-    options: ProposedCallOptions<T>,
-    dependencies: CallDependencies,
-  ) {
+  constructor(call: BoundedCall<T>, options: ProposedCallOptions<T>, parts: GroupParts) {
     this.#call = call;
     this.#options = options;
-    this.#dependencies = dependencies;
-    this.#encodedFor = dependencies.proposals.knownLevel;
+    this.#parts = parts;
+    this.#encodedFor = parts.proposals.knownLevel;
     this.#command = options.encode(this.#encodedFor);
   }
 
   /** Proposes or forwards the call, as soon as there is a leader. */
   start(): void {
     const call = this.#call;
-    const dependencies = this.#dependencies;
     const command = this.#command;
     if (call.isOver) return;
-    const { term, leaderReplicaId } = dependencies.applyLoop;
+    const { term, leaderReplicaId } = this.#parts.applyLoop;
     const hasLeader = term !== null || leaderReplicaId !== 0;
-    if (hasLeader && dependencies.isCluster === true && dependencies.applyLoop.isFounding)
+    if (hasLeader && this.#parts.isCluster && this.#parts.applyLoop.isFounding)
       return this.#retry();
     const accept = term === null ? undefined : this.#options.acceptOf?.();
     if (accept !== undefined) {
       this.#forward({ forward: (_to, input) => accept(input) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
-      dependencies.proposals.propose(command, term, "outside", this);
-    } else if (leaderReplicaId !== 0 && dependencies.link !== null) {
+      this.#parts.proposals.propose(command, term, "outside", this);
+    } else if (leaderReplicaId !== 0 && this.#parts.link !== null) {
       if (this.#mayBeTooNew()) this.#checkLevel();
-      else this.#forward(dependencies.link, leaderReplicaId);
+      else this.#forward(this.#parts.link, leaderReplicaId);
     } else {
       this.#awaitLeader();
     }
@@ -156,11 +136,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   timedOut(): Error {
-    const dependencies = this.#dependencies;
     const { name, request, acceptOf } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     if (this.#isLost || this.#isInFlight) return new OutcomeUnknownError({ call: name, requestId });
-    const { applyLoop, log } = dependencies;
+    const { applyLoop, log } = this.#parts;
     const { awaited } = applyLoop.machine.members();
     if (awaited !== undefined) {
       const found = `is new, and takes no calls until these nodes vote: ${awaited.join(", ")}`;
@@ -185,7 +164,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** An older leader cannot see that a field is too new: it would propose the command, and ignore the field when it applies it. */
   #mayBeTooNew(): boolean {
-    const { proposals } = this.#dependencies;
+    const { proposals } = this.#parts;
     if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
     return proposals.levelOf(this.#command) > proposals.knownLevel;
   }
@@ -193,13 +172,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   /** Refuses the call unless all members know its level. This node catches up first: it may have missed the end of the upgrade. */
   #checkLevel(): void {
     const call = this.#call;
-    const dependencies = this.#dependencies;
-    dependencies.applyLoop.caughtUp().then(
+    this.#parts.applyLoop.caughtUp().then(
       () => {
         if (call.isOver) return;
-        const { members } = dependencies.applyLoop.machine.members();
+        const { members } = this.#parts.applyLoop.machine.members();
         const knownLevel = members.length > 0 ? levelOfAll(members) : Infinity;
-        this.#isLevelChecked = dependencies.proposals.levelOf(this.#command) <= knownLevel;
+        this.#isLevelChecked = this.#parts.proposals.levelOf(this.#command) <= knownLevel;
         if (this.#isLevelChecked) this.start();
         else this.#tooNew({ type: "tooNew", knownLevel });
       },
@@ -210,7 +188,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #awaitLeader(): void {
-    const stop = this.#dependencies.applyLoop.onLeader(() => {
+    const stop = this.#parts.applyLoop.onLeader(() => {
       stopWaiting();
       this.start();
     });
@@ -220,18 +198,17 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#stopWaiting = null;
     };
     this.#stopWaiting = stopWaiting;
-    if (!this.#isLost && this.#dependencies.applyLoop.hasSeenLeader) this.#checkQuorum(stopWaiting);
+    if (!this.#isLost && this.#parts.applyLoop.hasSeenLeader) this.#checkQuorum(stopWaiting);
   }
 
   /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */
   #checkQuorum(waiting: () => void): void {
     const call = this.#call;
-    const dependencies = this.#dependencies;
     const isWaiting = (): boolean => this.#stopWaiting === waiting;
-    dependencies.log.readIndex().then(
+    this.#parts.log.readIndex().then(
       () => {
         if (!isWaiting()) return;
-        this.#timer = dependencies.scheduler.setTimeout(() => {
+        this.#timer = this.#parts.scheduler.setTimeout(() => {
           this.#checkQuorum(waiting);
         }, RETRY_DELAY_MS);
       },
@@ -244,6 +221,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #forward(link: Pick<LeaderLink, "forward">, leaderReplicaId: number): void {
     const call = this.#call;
     const command = this.#command;
+    invariant(!this.#isInFlight, "a call has two attempts in flight");
     const forwarding = new AbortController();
     this.#forwarding = forwarding;
     this.#isInFlight = true;
@@ -258,7 +236,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
   #awaitOtherLeader(targetReplicaId: number): void {
-    const { applyLoop, scheduler } = this.#dependencies;
+    const { applyLoop, scheduler } = this.#parts;
     const isOther = (): boolean =>
       applyLoop.term !== null || ![0, targetReplicaId].includes(applyLoop.leaderReplicaId);
     const stop = applyLoop.onLeader(() => {
@@ -287,13 +265,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   #forwarded(outcome: Forwarded): void {
     const call = this.#call;
-    const dependencies = this.#dependencies;
     switch (outcome.type) {
       case "applied":
         // The call is applied, but its result is unknown until this node has applied it too.
         this.#isLost = true;
         // Read the result from the local state, so that the caller can read its own write at once.
-        void dependencies.applyLoop.appliedThrough(outcome.index).then(() => {
+        void this.#parts.applyLoop.appliedThrough(outcome.index).then(() => {
           if (!call.isOver) this.#applied();
         });
         return;
@@ -324,24 +301,23 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   #applied(): void {
     const call = this.#call;
-    const dependencies = this.#dependencies;
     const { request } = this.#options;
     const result =
-      request === null ? APPLIED : dependencies.applyLoop.machine.requestResult(request);
+      request === null ? APPLIED : this.#parts.applyLoop.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
     // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
     else call.reject(this.timedOut());
   }
 
   #retry(): void {
-    this.#timer = this.#dependencies.scheduler.setTimeout(() => {
+    this.#timer = this.#parts.scheduler.setTimeout(() => {
       this.#timer = null;
       this.start();
     }, RETRY_DELAY_MS);
   }
 
   #clearTimer(): void {
-    if (this.#timer !== null) this.#dependencies.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#parts.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 
@@ -355,18 +331,17 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #tooNew({ knownLevel }: TooNew): void {
-    const dependencies = this.#dependencies;
     const { name } = this.#options;
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support.
       this.#encodedFor = knownLevel;
       this.#command = this.#options.encode(knownLevel);
-      if (dependencies.proposals.levelOf(this.#command) <= knownLevel) {
+      if (this.#parts.proposals.levelOf(this.#command) <= knownLevel) {
         this.start();
         return;
       }
     }
-    const commandLevel = dependencies.proposals.levelOf(this.#command);
+    const commandLevel = this.#parts.proposals.levelOf(this.#command);
     this.#refused(new UpgradeInProgressError({ call: name, commandLevel, knownLevel }));
   }
 
@@ -378,16 +353,16 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** This attempt was not applied. If an earlier one may have been, retries instead of failing. */
   #refused(error: Error): void {
+    invariant(!this.#isInFlight, "a call was refused while an attempt may still be applied");
     if (this.#isLost) this.#retry();
     else this.#call.reject(error);
   }
 
   #dropped(reason: DropReason): void {
-    const dependencies = this.#dependencies;
     if (reason === "overloaded") {
-      const { inFlightBytes } = dependencies.proposals;
+      const { inFlightBytes } = this.#parts.proposals;
       this.#refused(
-        new OverloadedError({ limitBytes: dependencies.inFlightBytesMax, inFlightBytes }),
+        new OverloadedError({ limitBytes: this.#parts.inFlightBytesMax, inFlightBytes }),
       );
     } else if (reason !== "closed") {
       // After "closed" the node rejects all its calls with the actual reason.
@@ -396,25 +371,16 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 }
 
-// Dependencies for accepting calls that other nodes forward to this leader.
-
-interface AcceptDependencies extends CallDependencies {
-  readonly engine: {
-    awaitsStep(run: ActiveRun, key: string): boolean;
-    readonly runStatus: Pick<RunStatusReader, "inspect">;
-  };
-}
-
 /**
  * Proposes a forwarded call and returns its result. An update goes through `gate` first.
  * @throws {MalformedBytesError} when the bytes are not a call.
  */
 export async function acceptCall(
   encoded: Uint8Array,
-  dependencies: AcceptDependencies,
+  parts: GroupParts,
   { gate, unhandled }: { readonly gate: UpdateGate; readonly unhandled: UnhandledCalls },
 ): Promise<Forwarded> {
-  const { log, applyLoop, payloadBytesMax } = dependencies;
+  const { log, applyLoop, payloadBytesMax } = parts;
   // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
     return { type: "tooLarge", limitBytes: payloadBytesMax };
@@ -429,18 +395,18 @@ export async function acceptCall(
   }
   const { term } = applyLoop;
   if (term === null) return { type: "refused" };
-  if (command.type === "StreamWrite" && isObsolete(command, dependencies)) {
+  if (command.type === "StreamWrite" && isObsolete(command, parts)) {
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
     return { type: "failed", failure: failureOf(error) };
   }
   // During a deployment, a fork may be blocked only by the code of the node that wants to replace it.
-  if (command.type === "Terminate" && command.isReplaced && (await canRun(command, dependencies))) {
+  if (command.type === "Terminate" && command.isReplaced && (await canRun(command, parts))) {
     const { workflowId } = command;
     const error = new WorkflowAlreadyStartedError({ workflowId, status: "running" });
     return { type: "failed", failure: failureOf(error) };
   }
   // Propose in the term in which validation started, however long it takes.
-  const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, dependencies);
+  const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, parts);
   const admitted = unhandled.concerns(command) ? await unhandled.admit(command) : command;
   if (hasUpdate(command)) return gate.pass(command, propose);
   return admitted === command ? propose() : propose(encodeCommand(admitted));
@@ -450,10 +416,7 @@ export async function acceptCall(
  * Whether chunks come from a lost attempt of a step that has ended since. The state refuses them
  * only if it knows the step: while that is pending, or if any of its attempts has written.
  */
-function isObsolete(
-  { workflowId, key }: StreamWrite,
-  { applyLoop, engine }: AcceptDependencies,
-): boolean {
+function isObsolete({ workflowId, key }: StreamWrite, { applyLoop, engine }: GroupParts): boolean {
   const run = applyLoop.machine.activeRun(workflowId);
   return run !== undefined && !engine.awaitsStep(run, key);
 }
@@ -461,7 +424,7 @@ function isObsolete(
 /** True if the run is active, and this node has code that fits it. */
 async function canRun(
   { workflowId, runNumber }: TerminateCall,
-  { applyLoop, engine }: AcceptDependencies,
+  { applyLoop, engine }: GroupParts,
 ): Promise<boolean> {
   const run = applyLoop.machine.activeRun(workflowId);
   if (run?.runNumber !== runNumber) return false;
@@ -469,15 +432,11 @@ async function canRun(
   return waitingFor !== null && blockingError === null;
 }
 
-function proposeIn(
-  term: number,
-  encoded: Uint8Array,
-  dependencies: CallDependencies,
-): Promise<Forwarded> {
+function proposeIn(term: number, encoded: Uint8Array, parts: GroupParts): Promise<Forwarded> {
   return new Promise((resolve) => {
-    dependencies.proposals.propose(encoded, term, "outside", {
+    parts.proposals.propose(encoded, term, "outside", {
       proposalSettled: (outcome) => {
-        resolve(forwardedOf(outcome, dependencies));
+        resolve(forwardedOf(outcome, parts));
       },
     });
   });
@@ -492,12 +451,11 @@ function tryDecodeCommand(encoded: Uint8Array, group: number): Command | null {
   }
 }
 
-function forwardedOf(outcome: ProposalOutcome, dependencies: CallDependencies): Forwarded {
-  if (outcome.type === "committed")
-    return { type: "applied", index: dependencies.applyLoop.appliedIndex };
+function forwardedOf(outcome: ProposalOutcome, parts: GroupParts): Forwarded {
+  if (outcome.type === "committed") return { type: "applied", index: parts.applyLoop.appliedIndex };
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;
   if (outcome.reason !== "overloaded") return { type: "refused" };
-  const { inFlightBytes } = dependencies.proposals;
-  return { type: "overloaded", limitBytes: dependencies.inFlightBytesMax, inFlightBytes };
+  const { inFlightBytes } = parts.proposals;
+  return { type: "overloaded", limitBytes: parts.inFlightBytesMax, inFlightBytes };
 }

@@ -4,7 +4,7 @@
  *
  * Invariant: unless the query is local, its answer reflects everything that was acknowledged before the query, whichever node gives it.
  */
-import type { Stall } from "../../api/cluster.ts";
+
 import type { PendingOperation } from "../../api/description.ts";
 import { messageSchema } from "../../api/messages.ts";
 import type { StepQueueDescription } from "../../api/queue-handle.ts";
@@ -35,22 +35,17 @@ import type { RunEvent } from "../../model/history-event.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../../model/values/payload-codec.ts";
 import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire/wire.ts";
-import type { Logger } from "../../util/logger.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
-import type { Awaited, AwaitedRuns } from "../attempt/awaited-runs.ts";
+import type { Awaited } from "../attempt/awaited-runs.ts";
 import type { QueryResult, StepsOnNode } from "../cache/run-status.ts";
 import { hasGraphListener } from "../execution/context/graph-support.ts";
 import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/context/queries.ts";
 import { validateUpdate } from "../execution/context/updates.ts";
 import { asActive, EndedRuns, ReplayedRun } from "../execution/ended-runs.ts";
-import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
-import type { Registry } from "../execution/registry.ts";
-import type { RunGuard } from "../execution/run-guard.ts";
+import type { RunExecutor } from "../execution/executor.ts";
 import type { RunProgress } from "../execution/run-progress.ts";
 import { type MessageVerdict, verdictOf } from "../execution/unhandled.ts";
 import { foundRun, remoteError } from "./call-answers.ts";
-import type { LeaderLink } from "./leader-link.ts";
+import type { GroupParts } from "./call-context.ts";
 import {
   decodeStats,
   decodeStatsQuestion,
@@ -59,29 +54,6 @@ import {
   type NodeStats,
   ownStats,
 } from "./node-stats.ts";
-import type { RunReader } from "./run-reader.ts";
-
-export interface QueryCallsOptions extends RemoteQueriesOptions {
-  readonly reader: RunReader;
-  readonly registry: Registry;
-  readonly engine: {
-    query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
-    afterTurn(): Promise<void>;
-    stepsOf(run: RunName): StepsOnNode;
-    stepQueues(name: string | null): StepQueueDescription[] | null;
-    readonly progress: { readonly stall: Stall | null };
-    readonly awaitedRuns: AwaitedRuns;
-  };
-  readonly settings: ExecutorSettings;
-  readonly guard: RunGuard;
-  readonly logger: Logger;
-  /** Used only to report it. */
-  readonly deletedAfterMs?: (() => number | null) | undefined;
-  /** Used only to report its size. @defaultValue none */
-  readonly dataDir?: string | undefined;
-  /** Returns the highest log index known here to be committed. @defaultValue the applied index */
-  readonly commitIndex?: (() => Promise<number>) | undefined;
-}
 
 /** Result of a query on this node. */
 type OwnAnswer = Exclude<QueryResult<Uint8Array>, { readonly type: "moved" }>;
@@ -95,7 +67,7 @@ const WAITS_MS = 1000;
 
 /** Queries to the runs of one group. */
 export class QueryCalls {
-  readonly #options: QueryCallsOptions;
+  readonly #parts: GroupParts;
   readonly #endedRuns: EndedRuns;
   readonly #others: RemoteQueries;
   /** Ended graphs are replayed one at a time, in the order of their ends. */
@@ -103,11 +75,11 @@ export class QueryCalls {
   #isClosed = false;
   readonly #openedAt: number;
 
-  constructor(options: QueryCallsOptions) {
-    this.#options = options;
-    this.#endedRuns = new EndedRuns(options);
-    this.#others = new RemoteQueries(options);
-    this.#openedAt = options.scheduler.wallMs();
+  constructor(parts: GroupParts) {
+    this.#parts = parts;
+    this.#endedRuns = new EndedRuns(parts);
+    this.#others = new RemoteQueries(parts);
+    this.#openedAt = parts.scheduler.wallMs();
   }
 
   /**
@@ -119,7 +91,7 @@ export class QueryCalls {
    * @throws {WorkflowNotRegisteredError} when no node has the definition.
    */
   async query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array> {
-    const { applyLoop, scheduler } = this.#options;
+    const { applyLoop, scheduler } = this.#parts;
     const until = scheduler.now() + bounds.timeoutMs;
     await applyLoop.readable(bounds);
     for (;;) {
@@ -149,7 +121,7 @@ export class QueryCalls {
     timeoutMs: number = SETTLEMENT_MS,
   ): Promise<Outcome> {
     if (outcome.type !== "value") return outcome;
-    await this.#options.applyLoop.caughtUp();
+    await this.#parts.applyLoop.caughtUp();
     const { workflowId, runNumber, key } = promise;
     const run = this.#consumerOf(promise);
     const sent = [key, outcome.payload, run.runNumber !== runNumber];
@@ -177,7 +149,7 @@ export class QueryCalls {
 
   /** Returns the open run to which apply would give a settlement: the run that made the promise, or a fork that takes its links. */
   #consumerOf({ workflowId, runNumber, key }: RunName & { readonly key: string }): RunView {
-    const { applyLoop, reader } = this.#options;
+    const { applyLoop, reader } = this.#parts;
     const maker = applyLoop.machine.findRun(workflowId, runNumber);
     if (maker?.status === "running") return maker;
     const newest = applyLoop.machine.findRun(workflowId);
@@ -191,7 +163,7 @@ export class QueryCalls {
 
   /** Returns the schemas of an active run's promises by key; none if this node cannot execute it. */
   async promiseSchemas(run: RunName): Promise<ReadonlyMap<string, StandardSchemaV1>> {
-    const { engine } = this.#options;
+    const { engine } = this.#parts;
     const response = await engine.query(
       run,
       ({ operations }) => new Map(operations.promiseSchemas),
@@ -202,7 +174,7 @@ export class QueryCalls {
 
   /** Queries a run that is known here, on any node that can answer. */
   async queryRun(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
-    const { scheduler } = this.#options;
+    const { scheduler } = this.#parts;
     const until = scheduler.now() + timeoutMs;
     const own = await this.#query(run, question);
     if (own.type === "answered") return own.answer;
@@ -228,7 +200,7 @@ export class QueryCalls {
    * @throws {MalformedBytesError} when the bytes are not a query.
    */
   async answer(encoded: Uint8Array): Promise<Uint8Array> {
-    const { applyLoop, engine } = this.#options;
+    const { applyLoop, engine } = this.#parts;
     const about = decodeStatsQuestion(encoded);
     if (about !== null) {
       const answer =
@@ -268,7 +240,7 @@ export class QueryCalls {
 
   /** Returns another node whose code fits the history of a run; null if none says so within `timeoutMs`. */
   async nodeThatReplays(name: RunName, timeoutMs: number): Promise<string | null> {
-    const { applyLoop, link } = this.#options;
+    const { applyLoop, link } = this.#parts;
     const run = foundRun(applyLoop.machine, name);
     const { workflowId, runNumber } = run;
     const input = encodePayload(null, { field: "input", limitBytes: Infinity });
@@ -285,13 +257,13 @@ export class QueryCalls {
 
   /** Returns a node's stats; null if it does not report them within `timeoutMs`. */
   async statsOf(nodeId: string, timeoutMs: number): Promise<NodeStats | null> {
-    if (nodeId === this.#options.nodeId) return this.#ownStats();
+    if (nodeId === this.#parts.nodeId) return this.#ownStats();
     return this.#request(nodeId, { question: encodeStatsQuestion(), timeoutMs }, decodeStats);
   }
 
   /** Returns what a node knows about the steps of a run; null if it does not report that within `timeoutMs`. */
   async stepsOf(nodeId: string, run: RunName, timeoutMs: number): Promise<StepsOnNode | null> {
-    if (nodeId === this.#options.nodeId) return this.#options.engine.stepsOf(run);
+    if (nodeId === this.#parts.nodeId) return this.#parts.engine.stepsOf(run);
     return this.#request(nodeId, { question: encodeStatsQuestion(run), timeoutMs }, (answer) => {
       const steps = decodePayload(answer, "steps") as StepsOnNode;
       return [steps.running, steps.workers, steps.waiting].every(Array.isArray) ? steps : null;
@@ -313,7 +285,7 @@ export class QueryCalls {
     queue: string | null,
     bounds: ReadBounds,
   ): Promise<StepQueueDescription[] | null> {
-    const { engine, applyLoop, nodeId } = this.#options;
+    const { engine, applyLoop, nodeId } = this.#parts;
     const { members } = applyLoop.machine.members();
     const leader = members.find(({ replicaId }) => replicaId === applyLoop.leaderReplicaId)?.nodeId;
     if (leader === undefined || leader === nodeId || bounds.isLocal === true)
@@ -335,7 +307,7 @@ export class QueryCalls {
     bounds: ReadBounds,
   ): Promise<readonly PendingOperation[]> {
     const { workflowId, runNumber, leaderNodeId: leader } = summary;
-    const mayAsk = leader === this.#options.nodeId || bounds.isLocal !== true;
+    const mayAsk = leader === this.#parts.nodeId || bounds.isLocal !== true;
     if (leader === null || !mayAsk || !pendingOperations.some(({ kind }) => kind === "step"))
       return pendingOperations;
     const steps = await this.stepsOf(
@@ -358,7 +330,7 @@ export class QueryCalls {
     decode: (answer: Uint8Array) => T | null,
   ): Promise<T | null> {
     try {
-      const response = await this.#options.link?.query(nodeId, question, timeoutMs);
+      const response = await this.#parts.link?.query(nodeId, question, timeoutMs);
       const answer = response === undefined ? null : decodeQueryResponse(response);
       return answer?.type === "answered" ? decode(answer.answer) : null;
     } catch {
@@ -368,23 +340,23 @@ export class QueryCalls {
   }
 
   async #ownStats(): Promise<NodeStats> {
-    const { applyLoop, dataDir } = this.#options;
-    const commitIndex = (await this.#options.commitIndex?.()) ?? 0;
+    const { applyLoop, dataDir } = this.#parts;
+    const commitIndex = (await this.#parts.commitIndex?.()) ?? 0;
     const { appliedIndex } = applyLoop;
-    const deletedAfterMs = this.#options.deletedAfterMs?.() ?? null;
+    const deletedAfterMs = this.#parts.deletedAfterMs();
     return ownStats({
       appliedIndex,
       commitIndex: Math.max(commitIndex, appliedIndex),
       openedAt: this.#openedAt,
       dataDir,
-      stalled: this.#options.engine.progress.stall,
+      stalled: this.#parts.engine.progress.stall,
       ...(deletedAfterMs !== null && { deletedAfterMs }),
     });
   }
 
   /** Emits the remaining events of a graph that ended before its function here had caught up. Does nothing without a listener. */
   emitLastGraphEvents(run: ActiveRun, progress: RunProgress): void {
-    const { registry, settings, applyLoop, logger } = this.#options;
+    const { registry, settings, applyLoop, logger } = this.#parts;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition === undefined || !isGraph(definition)) return;
     if (settings.graphEvents === undefined || !hasGraphListener(settings.graphEvents)) return;
@@ -395,7 +367,7 @@ export class QueryCalls {
       const events = await this.#eventsBeforeEnd(ended);
       if (this.#isClosed) return;
       const replayed = new ReplayedRun({
-        ...this.#options,
+        ...this.#parts,
         settings: { ...settings, verifyDeterminism: "off", callGuard: undefined },
         run: asActive(ended),
         definition,
@@ -434,7 +406,7 @@ export class QueryCalls {
     const field = `input of ${sent.type === "query" ? "query" : "update"} ${JSON.stringify(sent.name)}`;
     const input = schema && (await this.#validated({ schema, field }, sent.input));
     const question = input === undefined ? sent : { ...sent, input };
-    const { hold } = this.#options.applyLoop.machine;
+    const { hold } = this.#parts.applyLoop.machine;
     const mayWait = run.status === "running" && hold === null && sent.name !== PROBE;
     return this.#ask(run, question, (executor) =>
       sent.type === "query"
@@ -445,7 +417,7 @@ export class QueryCalls {
 
   /** Returns the state of a graph. If the input or the graph's answer is the index of an event, replays the run up to there. */
   async #stateOf(run: RunView, question: Question): Promise<OwnAnswer> {
-    const { registry, settings } = this.#options;
+    const { registry, settings } = this.#parts;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     const read = (executor: RunExecutor): Uint8Array => answerQuery(executor, question);
     let index = decodePayload(question.input, "after");
@@ -458,7 +430,7 @@ export class QueryCalls {
     }
     const events = untilLastPause(await this.eventsOf(run));
     const replayed = new ReplayedRun({
-      ...this.#options,
+      ...this.#parts,
       settings: { ...settings, verifyDeterminism: "off" },
       run: asActive(run),
       definition,
@@ -490,7 +462,7 @@ export class QueryCalls {
   }
 
   #schemaOf(run: RunView, { type, name }: Question): StandardSchemaV1 | undefined {
-    const definition = this.#options.registry.get(run.workflowName, run.workflowVersion);
+    const definition = this.#parts.registry.get(run.workflowName, run.workflowVersion);
     return messageSchema(definition?.[type === "query" ? "queries" : "updates"][name]);
   }
 
@@ -499,7 +471,7 @@ export class QueryCalls {
     checked: { readonly schema: StandardSchemaV1; readonly field: string },
     payload: Uint8Array,
   ): Uint8Array | Promise<Uint8Array> {
-    const options = { field: checked.field, limitBytes: this.#options.settings.payloadBytesMax };
+    const options = { field: checked.field, limitBytes: this.#parts.settings.payloadBytesMax };
     const value = decodePayload(payload, checked.field);
     return withValidated(checked, value, (output) => encodeChecked(output, options).payload);
   }
@@ -509,7 +481,7 @@ export class QueryCalls {
     question: Question,
     read: (executor: RunExecutor) => Uint8Array,
   ): Promise<OwnAnswer> {
-    const { applyLoop, engine, scheduler } = this.#options;
+    const { applyLoop, engine, scheduler } = this.#parts;
     for (;;) {
       await applyLoop.loaded();
       const found = foundRun(applyLoop.machine, run);
@@ -532,7 +504,7 @@ export class QueryCalls {
   }
 
   async #queryEnded(run: RunView, read: (executor: RunExecutor) => Uint8Array): Promise<OwnAnswer> {
-    const { registry } = this.#options;
+    const { registry } = this.#parts;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition === undefined) return { type: "unable", blockedBy: null };
     const events = (): Promise<readonly RunEvent[]> => this.#eventsBeforeEnd(run);
@@ -547,7 +519,7 @@ export class QueryCalls {
   async eventsOf(run: RunView): Promise<readonly RunEvent[]> {
     const all: RunEvent[] = [];
     while (all.length < run.historyLength) {
-      const { events } = await this.#options.reader.events(run, all.length);
+      const { events } = await this.#parts.reader.events(run, all.length);
       if (events[0]?.seq !== all.length) throw new WorkflowNotFoundError(run);
       all.push(...events);
     }
@@ -585,28 +557,19 @@ type OthersAnswer =
   /** None of them answered. `failure` is the error of one that has the definition. */
   | { readonly type: "unable"; readonly failure: Error | null };
 
-interface RemoteQueriesOptions {
-  /** Id of this node, which is never queried through `link`. @defaultValue none: there are no other nodes */
-  readonly nodeId?: string | undefined;
-  readonly applyLoop: ApplyLoop;
-  readonly scheduler: Scheduler;
-  /** Null when there are no other nodes. */
-  readonly link: LeaderLink | null;
-}
-
 /** Sends queries to other nodes, the leader first. */
 class RemoteQueries {
-  readonly #options: RemoteQueriesOptions;
+  readonly #parts: GroupParts;
   readonly #queue: (() => void)[] = [];
   #inFlight = 0;
 
-  constructor(options: RemoteQueriesOptions) {
-    this.#options = options;
+  constructor(parts: GroupParts) {
+    this.#parts = parts;
   }
 
   /** Queries one node after the other. Rejects with the error of the run's handler, if it throws. */
   async query(run: RunView, question: Question, timeoutMs: number): Promise<OthersAnswer> {
-    const { link, scheduler } = this.#options;
+    const { link, scheduler } = this.#parts;
     const others = link === null ? [] : this.nodesWithDefinition(run);
     const deadline = scheduler.now() + timeoutMs;
     const { workflowId, runNumber } = run;
@@ -648,7 +611,7 @@ class RemoteQueries {
       });
     }
     try {
-      const { link } = this.#options;
+      const { link } = this.#parts;
       return link === null
         ? new Error("there are no other nodes")
         : await link.query(nodeId, encoded, Math.max(1, leftMs()));
@@ -663,7 +626,7 @@ class RemoteQueries {
 
   /** Returns the other nodes that have published the run's definition, the leader first. */
   nodesWithDefinition({ workflowName: name, workflowVersion: version }: RunView): string[] {
-    const { applyLoop, nodeId: own } = this.#options;
+    const { applyLoop, nodeId: own } = this.#parts;
     const { members } = applyLoop.machine.members();
     return members
       .filter(({ nodeId }) => {

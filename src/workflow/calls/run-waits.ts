@@ -1,11 +1,11 @@
 /**
- * Waiting for runs on this node: RunWaits holds the calls that wait for a run's end or next event, and RunWatchers the listeners for all
+ * Waiting for runs on this node: RunWaits keeps the calls that wait for a run's end or next event, and RunWatchers the listeners for all
  * runs.
  *
  * Invariant: a waiter checks the state and subscribes synchronously, so it misses nothing in between.
  */
+
 import type {
-  CallBounds,
   EventsAnswer,
   EventsRequest,
   ReadBounds,
@@ -13,18 +13,16 @@ import type {
   RunTarget,
   WaitBounds,
 } from "../../api/service.ts";
-import { RuntimeClosedError, WorkflowNotFoundError } from "../../errors/index.ts";
+import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
 import type { EngineListener } from "../cache/engine-options.ts";
 import { endingOf } from "../execution/run-ending.ts";
-import type { BoundedCall, CallHandler } from "./bounded-call.ts";
+import type { BoundedCall } from "./bounded-call.ts";
 import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
-import type { RunReader } from "./run-reader.ts";
+import type { CallContext } from "./call-context.ts";
 
 /** A call that waits for the end of a run. */
 interface EndWait {
@@ -35,32 +33,77 @@ interface EndWait {
   run: RunName;
 }
 
-type Follower = BoundedCall<void>;
-
-interface RunWaitsOptions {
-  readonly applyLoop: ApplyLoop;
-  readonly reader: RunReader;
-}
-
 /** The waits for the runs of one group. */
 export class RunWaits {
-  readonly #options: RunWaitsOptions;
+  readonly #context: CallContext;
   /** Calls that wait for the end of a run, by workflow id. Nearly always there is one, for which a Set would be costly. */
   readonly #waiters = new ChurnMap<string, EndWait | Set<EndWait>>();
   /** Calls that wait for the next event of a run, or its end. */
-  readonly #followers = new ChurnMap<string, Set<Follower>>();
+  readonly #followers = new ChurnMap<string, Set<BoundedCall<void>>>();
 
-  constructor({ applyLoop, reader }: RunWaitsOptions) {
-    this.#options = { applyLoop, reader };
+  constructor(context: CallContext) {
+    this.#context = context;
+  }
+
+  /** Resolves when a run has ended. @throws {WaitTimeoutError} @throws {WorkflowNotFoundError} */
+  ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {
+    return this.#context.wait<RunEnding>(bounds, (call) => {
+      let wait = target.runNumber === null ? null : this.#awaitEnd(target, call);
+      if (wait === null) {
+        // For the newest run of an id, or one not known here yet, this node must catch up with the majority first.
+        this.#context.whenCaughtUp(call, () => {
+          wait = this.#awaitEnd(target, call);
+          if (wait === null) call.reject(new WorkflowNotFoundError(target));
+        });
+      }
+      return {
+        timedOut: () => this.#timedOut(target, bounds.timeoutMs ?? 0),
+        ended: () => {
+          if (wait !== null) this.#awaitEndNoMore(wait);
+        },
+      };
+    });
+  }
+
+  /** Reads a run's events. Waits for the next event if requested. */
+  async events(
+    target: RunTarget,
+    request: EventsRequest,
+    bounds: ReadBounds,
+  ): Promise<EventsAnswer> {
+    const context = this.#context;
+    const { applyLoop, reader, scheduler } = context.parts;
+    const from = scheduler.now();
+    await context.bounded(bounds, () => applyLoop.readable(bounds));
+    const run = foundRun(applyLoop.machine, target);
+    let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
+    if (request.wait && run.status === "running" && run.historyLength <= request.from) {
+      // Waits as long as the run lives, unless the caller aborts.
+      await context.until(bounds.abortSignal, (call) =>
+        subscribe(this.#followers, runKeyOf(run), call),
+      );
+      ({ timeoutMs } = bounds);
+    }
+    const { workflowId, runNumber } = run;
+    const found = foundRun(applyLoop.machine, { workflowId, runNumber });
+    return context.bounded({ ...bounds, timeoutMs }, () => reader.events(found, request.from));
+  }
+
+  /** Builds the error for a wait that timed out. If the run is blocked on this node, the error says why. */
+  #timedOut(target: RunTarget, timeoutMs: number): WaitTimeoutError {
+    const { applyLoop, engine } = this.#context.parts;
+    const run = applyLoop.machine.targetRun(target);
+    const standstill = run === undefined ? null : engine.runStatus.blockingError(run);
+    return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
   }
 
   /**
    * Resolves the call with a run's end, or subscribes it to that end. Returns the wait, for unsubscribing; null if this node has no such
    * run.
    */
-  awaitEnd(target: RunTarget, call: BoundedCall<RunEnding>): EndWait | null {
+  #awaitEnd(target: RunTarget, call: BoundedCall<RunEnding>): EndWait | null {
     const { workflowId, runNumber, follow = false } = target;
-    const { machine } = this.#options.applyLoop;
+    const { machine } = this.#context.parts.applyLoop;
     const active = machine.activeRun(workflowId);
     const isActive = active !== undefined && (runNumber ?? active.runNumber) === active.runNumber;
     const run =
@@ -73,21 +116,12 @@ export class RunWaits {
     return wait;
   }
 
-  /** Unsubscribes a wait that `awaitEnd` returned. */
-  awaitEndNoMore(wait: EndWait): void {
+  /** Unsubscribes a wait that `#awaitEnd` returned. */
+  #awaitEndNoMore(wait: EndWait): void {
     const { workflowId } = wait.run;
     const found = this.#waiters.get(workflowId);
     const isLast = found instanceof Set ? found.delete(wait) && found.size === 0 : found === wait;
     if (isLast) this.#waiters.delete(workflowId);
-  }
-
-  /** Resolves the call at the next event of a run. */
-  awaitEvent(run: RunName, call: Follower): void {
-    add(this.#followers, nameOf(run), call);
-  }
-
-  awaitEventNoMore(run: RunName, call: Follower): void {
-    remove(this.#followers, nameOf(run), call);
   }
 
   /** An event was appended to the history of a run. */
@@ -113,7 +147,7 @@ export class RunWaits {
   forgotten(run: RunName): void {
     for (const wait of this.#takeWaits(run)) {
       // Another run may have its number by now. Only a later run of its chain is its continuation.
-      const { machine } = this.#options.applyLoop;
+      const { machine } = this.#context.parts.applyLoop;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
       else wait.call.reject(new WorkflowNotFoundError(wait.run));
@@ -124,7 +158,7 @@ export class RunWaits {
   stateLoaded(): void {
     const waits = Array.from(this.#waiters.values(), listOf).flat();
     for (const wait of waits) {
-      this.awaitEndNoMore(wait);
+      this.#awaitEndNoMore(wait);
       this.#awaitAgain(wait);
     }
     const followers = Array.from(this.#followers.values(), (some) => [...some]).flat();
@@ -136,13 +170,13 @@ export class RunWaits {
     let waits = listOf(this.#waiters.get(workflowId));
     const isForRun = ({ run }: EndWait): boolean => run.runNumber === runNumber;
     if (!waits.every(isForRun)) waits = waits.filter(isForRun);
-    for (const wait of waits) this.awaitEndNoMore(wait);
+    for (const wait of waits) this.#awaitEndNoMore(wait);
     return waits;
   }
 
   /** Subscribes to the run of a wait, or answers it. */
   #await(wait: EndWait): boolean {
-    const { applyLoop, reader } = this.#options;
+    const { applyLoop, reader } = this.#context.parts;
     const { workflowId, runNumber } = wait.run;
     if (applyLoop.machine.activeRun(workflowId)?.runNumber === runNumber) {
       const others = this.#waiters.get(workflowId);
@@ -165,7 +199,7 @@ export class RunWaits {
   }
 
   #awaitAgain(wait: EndWait): void {
-    const { machine } = this.#options.applyLoop;
+    const { machine } = this.#context.parts.applyLoop;
     const found = machine.targetRun({ ...wait.run, follow: wait.follow });
     if (found !== undefined) {
       wait.run = { workflowId: found.workflowId, runNumber: found.runNumber };
@@ -176,9 +210,9 @@ export class RunWaits {
   }
 
   #wakeFollowers(run: RunName): void {
-    const followers = this.#followers.get(nameOf(run));
+    const followers = this.#followers.get(runKeyOf(run));
     if (followers === undefined) return;
-    this.#followers.delete(nameOf(run));
+    this.#followers.delete(runKeyOf(run));
     for (const follower of followers) follower.resolve();
   }
 }
@@ -188,70 +222,24 @@ function listOf(waits: EndWait | Set<EndWait> | undefined): EndWait[] {
   return waits instanceof Set ? [...waits] : [waits];
 }
 
-function nameOf({ workflowId, runNumber }: RunName): string {
+/** Returns the key of a run in a map of waiters. */
+export function runKeyOf({ workflowId, runNumber }: RunName): string {
   return `${workflowId}\u0000${runNumber}`;
 }
 
-function add<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): void {
+/** Adds a waiter under a key, and returns the function that removes it. An empty set is removed too, so that keys do not pile up. */
+export function subscribe<T>(
+  waiters: ChurnMap<string, Set<T>>,
+  key: string,
+  waiter: T,
+): () => void {
   const others = waiters.get(key);
   if (others === undefined) waiters.set(key, new Set([waiter]));
   else others.add(waiter);
-}
-
-function remove<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): void {
-  const others = waiters.get(key);
-  if (others?.delete(waiter) === true && others.size === 0) waiters.delete(key);
-}
-
-/** Dependencies of reads that wait for more data. */
-export interface FollowingDependencies {
-  readonly applyLoop: ApplyLoop;
-  readonly scheduler: Scheduler;
-  /** Makes a call that ends within its bounds. */
-  readonly call: <T>(
-    bounds: WaitBounds,
-    start: (call: BoundedCall<T>) => CallHandler,
-  ) => Promise<T>;
-  /** Runs `work` within the bounds. */
-  readonly bounded: <T>(bounds: CallBounds, work: () => Promise<T>) => Promise<T>;
-}
-
-/** Reads a run's events. Waits for the next event if requested. */
-export async function readEvents(
-  target: RunTarget,
-  request: EventsRequest & { readonly bounds: ReadBounds },
-  dependencies: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
-): Promise<EventsAnswer> {
-  const { applyLoop, reader, scheduler, bounded } = dependencies;
-  const { bounds } = request;
-  const from = scheduler.now();
-  await bounded(bounds, () => applyLoop.readable(bounds));
-  const run = foundRun(applyLoop.machine, target);
-  let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
-  if (request.wait && run.status === "running" && run.historyLength <= request.from) {
-    // Waits as long as the run lives, unless the caller aborts.
-    await nextEvent(run, bounds.abortSignal, dependencies);
-    ({ timeoutMs } = bounds);
-  }
-  const { workflowId, runNumber } = run;
-  const found = foundRun(applyLoop.machine, { workflowId, runNumber });
-  return bounded({ ...bounds, timeoutMs }, () => reader.events(found, request.from));
-}
-
-function nextEvent(
-  run: RunName,
-  abortSignal: AbortSignal | undefined,
-  { call, waits }: Pick<FollowingDependencies, "call"> & { readonly waits: RunWaits },
-): Promise<void> {
-  return call<void>({ timeoutMs: undefined, abortSignal }, (waiting) => {
-    waits.awaitEvent(run, waiting);
-    return {
-      timedOut: () => new RuntimeClosedError(),
-      ended: () => {
-        waits.awaitEventNoMore(run, waiting);
-      },
-    };
-  });
+  return () => {
+    const left = waiters.get(key);
+    if (left?.delete(waiter) === true && left.size === 0) waiters.delete(key);
+  };
 }
 
 /**

@@ -1,18 +1,16 @@
-/** An operator's calls on one step: retrying it, and completing or failing it while it is parked. */
-import type { CallBounds, RunTarget, StepRequest } from "../../api/service.ts";
+/** An operator's calls on a run that is stuck: retrying all of it or one step, and completing or failing a step while it is parked. */
+
+import type { CallBounds, ForkRequest, RunTarget, StepRequest } from "../../api/service.ts";
 import { RunEndedError, StepFailedError, StepNotParkedError } from "../../errors/index.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import { parseOperationKey } from "../../model/base/operation-key.ts";
 import type { Outcome } from "../../model/commands/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
-import type { RunStatusReader } from "../cache/run-status.ts";
 import { foundRun } from "./call-answers.ts";
-import type { PromiseCallOptions } from "./promise-calls.ts";
-
-type Options = Pick<PromiseCallOptions, "applyLoop" | "ids" | "caughtUp" | "callRun"> & {
-  readonly engine: { readonly runStatus: Pick<RunStatusReader, "inspect"> };
-};
+import type { CallContext } from "./call-context.ts";
+import { settleDeadLetters } from "./dead-letters.ts";
+import { controlRun } from "./run-calls.ts";
 
 /** Maximum number of keys that a refusal lists. */
 const LISTED_MAX = 3;
@@ -22,16 +20,16 @@ const LISTED_MAX = 3;
  * @throws {StepNotParkedError} @throws {RunEndedError} @throws {WorkflowNotFoundError}
  */
 export async function settleStep(
+  context: CallContext,
   target: RunTarget,
   request: StepRequest,
   bounds: CallBounds,
-  options: Options,
 ): Promise<void> {
-  await options.caughtUp();
-  const { applyLoop, engine } = options;
+  await context.caughtUp(bounds);
+  const { applyLoop, engine } = context.parts;
   const { workflowId } = target;
   const { step, action } = request;
-  const requestId = bounds.requestId ?? options.ids.id16();
+  const requestId = context.requestId(bounds);
   const type = action === "retry" ? "Resume" : "StepSettled";
   // A repeat would find no step, or the next one of the same name.
   const first = applyLoop.machine.requestResult({ type, workflowId, requestId });
@@ -44,7 +42,7 @@ export async function settleStep(
   // The function would not get the outcome, and the code that unblocks it may not have the step.
   if (action !== "retry" && (await engine.runStatus.inspect(run)).waitingFor === "blocked")
     throw refusal("that its run is blocked; deploy code that fits the run first");
-  const key = keyOf(run, request, options, refusal);
+  const key = keyOf(run, request, applyLoop.machine, refusal);
   const ref = { workflowId, runNumber: run.runNumber, requestId };
   const repeated = (): Error =>
     refusal(
@@ -55,7 +53,7 @@ export async function settleStep(
   const called = { name, target, needsRunning: true, repeated };
   if (action === "retry") {
     const retry = { reason: "", onlySteps: true, stepKey: key };
-    return options.callRun({ type: "Resume", ...ref, ...retry }, called, bounds);
+    return context.proposeToRun({ type: "Resume", ...ref, ...retry }, called, bounds);
   }
   const {
     parking,
@@ -77,11 +75,38 @@ export async function settleStep(
       failure: failureOf(new StepFailedError({ stepName, attempts, cause })),
     };
   }
-  return options.callRun({ type: "StepSettled", ...ref, key, outcome }, called, bounds);
+  return context.proposeToRun({ type: "StepSettled", ...ref, key, outcome }, called, bounds);
+}
+
+/** Replays a blocked run on this node, and retries the run's failed steps and dead letters. With `children`, only dead letters are retried. */
+export async function retryRun(
+  context: CallContext,
+  target: RunTarget,
+  children: ForkRequest["children"],
+  bounds: CallBounds,
+): Promise<void> {
+  const letters = { target, action: "retry", children } as const;
+  if (children) return void (await settleDeadLetters(context, letters, bounds));
+  await context.caughtUp(bounds);
+  const { applyLoop, engine, reader } = context.parts;
+  const run = foundRun(applyLoop.machine, target);
+  const wasBlockedFork = reader.mismatchOf(run) !== null;
+  const hasSteps = engine.retry(run);
+  if (wasBlockedFork) await engine.runStatus.inspect(run);
+  const mismatch = reader.mismatchOf(run);
+  if (mismatch !== null) throw mismatch;
+  if (hasSteps)
+    await controlRun(context, { type: "Resume", ...target, reason: "", onlySteps: true }, bounds);
+  else refuseIfParked(run, applyLoop.machine);
+  // The state may not have a dead letter yet, and this node may not have the graph.
+  const isGraph = engine.runStatus.isGraph(run) || reader.statusSummary(run)?.deadLetters;
+  if (!isGraph || run.status !== "running") return;
+  if ((await engine.runStatus.inspect(run)).waitingFor === "blocked") return;
+  await settleDeadLetters(context, letters, bounds);
 }
 
 /** Refuses a retry that would leave a step parked, as in a paused run. @throws {StepNotParkedError} */
-export function refuseIfParked(run: RunView, machine: Machine): void {
+function refuseIfParked(run: RunView, machine: Machine): void {
   const parked = [...machine.pendingOperations(run)].find(({ progress }) => progress?.isParked);
   if (parked === undefined) return;
   const found = "that it is, but its run is paused; resume the run first";
@@ -92,7 +117,7 @@ export function refuseIfParked(run: RunView, machine: Machine): void {
 function keyOf(
   run: RunView,
   { step, action }: StepRequest,
-  { applyLoop: { machine } }: Options,
+  machine: Machine,
   refusal: (found: string) => Error,
 ): string {
   const byKey = machine.activeRun(run.workflowId)?.pending(step);

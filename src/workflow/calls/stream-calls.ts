@@ -4,17 +4,11 @@
  * Invariants: a write is retried until the state has its result, which is safe because the state stores each chunk once. A reader checks
  * the state and subscribes synchronously, so it misses nothing in between.
  */
-import type {
-  ReadBounds,
-  RunTarget,
-  StreamAnswer,
-  StreamRequest,
-  WaitBounds,
-} from "../../api/service.ts";
+
+import type { ReadBounds, RunTarget, StreamAnswer, StreamRequest } from "../../api/service.ts";
 import {
   NoQuorumError,
   OverloadedError,
-  RuntimeClosedError,
   UpgradeInProgressError,
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
@@ -36,17 +30,10 @@ import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { StreamSink } from "../attempt/step-streams.ts";
-import type { Proposals } from "../leader/proposals.ts";
 import type { BoundedCall } from "./bounded-call.ts";
 import { foundRun } from "./call-answers.ts";
-import type { ProposedCallOptions } from "./proposed-call.ts";
-import type { FollowingDependencies } from "./run-waits.ts";
-
-export interface StreamCallsOptions extends FollowingDependencies {
-  readonly proposals: Proposals;
-  readonly payloadBytesMax: number;
-  readonly propose: <T>(bounds: WaitBounds, options: ProposedCallOptions<T>) => Promise<T>;
-}
+import type { CallContext } from "./call-context.ts";
+import { runKeyOf, subscribe } from "./run-waits.ts";
 
 interface Reader {
   readonly name: string;
@@ -64,27 +51,27 @@ const ANSWER_BYTES = 256 * 1024;
 export class StreamCalls implements StreamSink {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
-  readonly #options: StreamCallsOptions;
+  readonly #context: CallContext;
   /** Readers that wait for more, by run. */
   readonly #readers = new ChurnMap<string, Set<Reader>>();
 
-  constructor(options: StreamCallsOptions) {
-    this.#options = options;
-    this.scheduler = options.scheduler;
-    this.payloadBytesMax = options.payloadBytesMax;
+  constructor(context: CallContext) {
+    this.#context = context;
+    this.scheduler = context.parts.scheduler;
+    this.payloadBytesMax = context.parts.payloadBytesMax;
   }
 
   async write(command: StreamWrite, abortSignal: AbortSignal): Promise<StreamedResult> {
-    const { applyLoop, proposals, propose } = this.#options;
+    const { applyLoop, proposals } = this.#context.parts;
     const bounds = { timeoutMs: undefined, abortSignal };
     const encoded = encodeCommand(command);
     for (;;) {
       // The leader may run a version that does not know this command.
       while (proposals.levelOf(encoded) > proposals.knownLevel) {
-        await this.#pause(UPGRADE_RETRY_DELAY_MS, bounds);
+        await this.#pause(UPGRADE_RETRY_DELAY_MS, abortSignal);
       }
       try {
-        return await propose<StreamedResult>(bounds, {
+        return await this.#context.propose<StreamedResult>(bounds, {
           encode: () => encoded,
           request: null,
           name: `what step ${JSON.stringify(command.key)} has written`,
@@ -93,7 +80,7 @@ export class StreamCalls implements StreamSink {
       } catch (error) {
         const pauseMs = pauseAfter(error);
         if (pauseMs === null || abortSignal.aborted) throw error;
-        await this.#pause(pauseMs, bounds);
+        await this.#pause(pauseMs, abortSignal);
       }
     }
   }
@@ -104,14 +91,16 @@ export class StreamCalls implements StreamSink {
     request: StreamRequest,
     bounds: ReadBounds,
   ): Promise<StreamAnswer> {
-    const { applyLoop, bounded } = this.#options;
+    const { applyLoop } = this.#context.parts;
     const { name, wait } = request;
-    await bounded(bounds, () => applyLoop.readable(bounds));
+    await this.#context.bounded(bounds, () => applyLoop.readable(bounds));
     const run = foundRun(applyLoop.machine, target);
     const answer = this.#read(run, request);
     if (!wait || answer.isLast || answer.parts.length > 0) return answer;
-    await this.#waitForMore(run, name, bounds.abortSignal);
-    await bounded(bounds, () => applyLoop.loaded());
+    await this.#context.until(bounds.abortSignal, (call) =>
+      subscribe(this.#readers, runKeyOf(run), { name, call }),
+    );
+    await this.#context.bounded(bounds, () => applyLoop.loaded());
     const { workflowId, runNumber } = run;
     return this.#read(foundRun(applyLoop.machine, { workflowId, runNumber }), request);
   }
@@ -122,7 +111,7 @@ export class StreamCalls implements StreamSink {
    */
   #read(run: RunView, { name, from }: Pick<StreamRequest, "name" | "from">): StreamAnswer {
     const { workflowId, runNumber, runId, status } = run;
-    const { overlay } = this.#options.applyLoop;
+    const { overlay } = this.#context.parts.applyLoop;
     const streams = streamsOf(overlay, run);
     if (streams?.isGoing === true) throw new WorkflowNotFoundError({ workflowId, runNumber });
     const known = streams && readValue(overlay, streamKey(run, name), STREAM_CODEC.decode);
@@ -132,30 +121,14 @@ export class StreamCalls implements StreamSink {
     return { runNumber, runId, parts, isLast };
   }
 
-  /** Resolves when the stream has grown, or its run has ended. */
-  #waitForMore(run: RunName, name: string, abortSignal: AbortSignal | undefined): Promise<void> {
-    const key = nameOf(run);
-    return this.#options.call<void>({ timeoutMs: undefined, abortSignal }, (call) => {
-      const reader = { name, call };
-      const others = this.#readers.get(key);
-      if (others === undefined) this.#readers.set(key, new Set([reader]));
-      else others.add(reader);
-      const over = (): void => {
-        const left = this.#readers.get(key);
-        if (left?.delete(reader) === true && left.size === 0) this.#readers.delete(key);
-      };
-      return { timedOut: () => new RuntimeClosedError(), ended: over };
-    });
-  }
-
   /** Wakes the readers of streams that have grown. */
   grew(run: RunName, names: readonly string[]): void {
-    if (this.#readers.size > 0) this.#wake(nameOf(run), names);
+    if (this.#readers.size > 0) this.#wake(runKeyOf(run), names);
   }
 
   /** Wakes the readers of a run that has ended. */
   runEnded(run: RunName): void {
-    if (this.#readers.size > 0) this.#wake(nameOf(run));
+    if (this.#readers.size > 0) this.#wake(runKeyOf(run));
   }
 
   /** Wakes all readers, because a snapshot replaced the state. */
@@ -171,16 +144,10 @@ export class StreamCalls implements StreamSink {
     }
   }
 
-  #pause(pauseMs: number, bounds: WaitBounds): Promise<void> {
-    const { scheduler, call } = this.#options;
-    return call<void>(bounds, (pause) => {
-      const timer = scheduler.setTimeout(() => {
-        pause.resolve();
-      }, pauseMs);
-      const over = (): void => {
-        scheduler.clearTimeout(timer);
-      };
-      return { timedOut: () => new RuntimeClosedError(), ended: over };
+  #pause(pauseMs: number, abortSignal: AbortSignal): Promise<void> {
+    return this.#context.until(abortSignal, (pause) => {
+      const timer = this.scheduler.setTimeout(() => pause.resolve(), pauseMs);
+      return () => this.scheduler.clearTimeout(timer);
     });
   }
 }
@@ -189,10 +156,6 @@ export class StreamCalls implements StreamSink {
 function pauseAfter(error: unknown): number | null {
   if (error instanceof UpgradeInProgressError) return UPGRADE_RETRY_DELAY_MS;
   return error instanceof NoQuorumError || error instanceof OverloadedError ? RETRY_DELAY_MS : null;
-}
-
-function nameOf({ workflowId, runNumber }: RunName): string {
-  return `${workflowId}\u0000${runNumber}`;
 }
 
 interface ReadRow {

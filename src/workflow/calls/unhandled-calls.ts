@@ -1,42 +1,40 @@
 /**
- * UnhandledCalls holds a repeated message back until the ended run that has its id has a verdict (message-verdicts.ts). It also lets a
+ * UnhandledCalls defers a repeated message until the ended run that has its id has a verdict (message-verdicts.ts). It also lets a
  * signal into a history that waiting messages have filled, if the run waits for it.
  */
+
 import type { RunView } from "../../machine/machine.ts";
 import { historyLimitStatus } from "../../model/base/limits.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
-import { type Command, type Signal, type Update } from "../../model/commands/command.ts";
+import type { Command, Signal, Update } from "../../model/commands/command.ts";
 import type { RunExecutor } from "../execution/executor.ts";
+import type { GroupParts } from "./call-context.ts";
 import type { MessageVerdicts } from "./message-verdicts.ts";
-import type { CallDependencies } from "./proposed-call.ts";
-import type { QueryCallsOptions } from "./query-calls.ts";
-
-type Options = CallDependencies & Pick<QueryCallsOptions, "engine">;
 
 /** The unhandled messages of one group. */
 export class UnhandledCalls {
-  readonly #options: Options;
+  readonly #parts: GroupParts;
   readonly #verdicts: MessageVerdicts;
 
-  constructor(options: Options, verdicts: MessageVerdicts) {
-    this.#options = options;
+  constructor(parts: GroupParts, verdicts: MessageVerdicts) {
+    this.#parts = parts;
     this.#verdicts = verdicts;
   }
 
   /** True if a call must go through `admit` before it is proposed. */
   concerns(call: Command): boolean {
-    return this.#isTooEarly(call) || this.#holderOf(call) !== undefined || this.#isFull(call);
+    return this.#isTooEarly(call) || this.#undecidedRunOf(call) !== undefined || this.#isFull(call);
   }
 
   /** Resolves with the call to propose. Never rejects. */
   async admit<C extends Command>(call: C): Promise<C> {
-    const { applyLoop, engine } = this.#options;
+    const { applyLoop, engine } = this.#parts;
     if (this.#isTooEarly(call)) await applyLoop.caughtUp().catch(() => null);
-    const holder = this.#holderOf(call);
-    if (holder !== undefined) await this.#verdicts.decide(holder);
+    const undecided = this.#undecidedRunOf(call);
+    if (undecided !== undefined) await this.#verdicts.decide(undecided);
     if (!this.#isFull(call)) return call;
     const run = applyLoop.machine.targetRun(call);
-    // The messages that wait do not count, as for the run's own operations. Its limit holds for the rest.
+    // The messages that wait do not count, as for the run's own operations. Its limit applies to the rest.
     const fits = ({ signals, run: size }: RunExecutor): boolean => {
       const waiting = signals.backlog(true);
       const historyLength = size.historyLength - waiting.historyLength;
@@ -52,13 +50,13 @@ export class UnhandledCalls {
 
   /** True if a new leader may not have applied the end of the run that has the id of a call's message. */
   #isTooEarly(call: Command): boolean {
-    const { term, dispatchTerm } = this.#options.applyLoop;
+    const { term, dispatchTerm } = this.#parts.applyLoop;
     return term !== dispatchTerm && messageWithId(call) !== undefined;
   }
 
   /** Returns the ended run that has accepted the id of a call's message, if it may not have handled it. */
-  #holderOf(call: Command): RunView | undefined {
-    const { machine } = this.#options.applyLoop;
+  #undecidedRunOf(call: Command): RunView | undefined {
+    const { machine } = this.#parts.applyLoop;
     if (call.type === "RunFork") {
       // A fork retains the ids of the cancelled updates that it drops, unless they are free.
       const { workflowId, runNumber } = call.start.forkedFrom;
@@ -75,7 +73,7 @@ export class UnhandledCalls {
 
   #isFull(call: Command): call is Signal {
     if (call.type !== "Signal") return false;
-    const run = this.#options.applyLoop.machine.activeRun(call.workflowId);
+    const run = this.#parts.applyLoop.machine.activeRun(call.workflowId);
     return (
       run !== undefined &&
       historyLimitStatus(run, call, call.payload.length + SIGNAL_BYTES_MAX) === "full"

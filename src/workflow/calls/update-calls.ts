@@ -1,17 +1,24 @@
 /**
- * UpdateCalls holds the calls on this node that wait for the result of an update. UpdateGate validates updates on the leader.
+ * UpdateCalls sends updates from this node and waits for their results. UpdateGate validates updates on the leader.
  *
  * Invariant: a result comes only from the log, so all callers get the same one.
  */
-import type { StartedUpdate } from "../../api/service.ts";
+
+import type {
+  CallBounds,
+  RunTarget,
+  StartedUpdate,
+  UpdateRequest,
+  WaitBounds,
+} from "../../api/service.ts";
 import {
   RunEndedError,
   UpdateNotFoundError,
+  WaitTimeoutError,
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import { mixed } from "../../machine/forks.ts";
-import type { RunView } from "../../machine/machine.ts";
 import { decideStart, mustAwaitEnd } from "../../machine/start-policy.ts";
 import { firstMessage } from "../../model/commands/call-commands.ts";
 import {
@@ -28,12 +35,11 @@ import type { RunName } from "../../model/state/state-keys.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
-import type { ApplyLoop } from "../apply/apply-loop.ts";
-import type { Question } from "../execution/context/queries.ts";
+import { updateRequestId } from "../execution/context/send-ids.ts";
 import type { BoundedCall } from "./bounded-call.ts";
+import type { CallContext } from "./call-context.ts";
 import type { Forwarded } from "./leader-link.ts";
-import type { RunReader } from "./run-reader.ts";
+import { subscribe } from "./run-waits.ts";
 
 /** Identifies the update that a call waits for. */
 interface AwaitedUpdate extends StartedUpdate {
@@ -46,19 +52,59 @@ interface Wait {
   readonly call: BoundedCall<Outcome>;
 }
 
-/** The waits for update results in one group. */
+/** The updates of one group on this node. */
 export class UpdateCalls {
-  readonly #options: { readonly applyLoop: ApplyLoop; readonly reader: RunReader };
+  readonly #context: CallContext;
   /** By workflow id and request id. */
   readonly #waits = new ChurnMap<string, Set<Wait>>();
 
-  constructor(options: { readonly applyLoop: ApplyLoop; readonly reader: RunReader }) {
-    this.#options = options;
+  constructor(context: CallContext) {
+    this.#context = context;
+  }
+
+  /** Resolves when the run has accepted the update. The request id is derived from the update id, by which `outcome` finds it again. */
+  async start(
+    target: RunTarget,
+    request: UpdateRequest,
+    bounds: CallBounds,
+  ): Promise<StartedUpdate> {
+    const { historyLimits } = this.#context.parts;
+    const { name, input: payload } = request;
+    const updateId =
+      request.updateId ?? Buffer.from(this.#context.requestId(bounds)).toString("hex");
+    const requestId = updateRequestId({ name, updateId });
+    const keepId = request.updateId !== null;
+    const message = { requestId, name, payload, ...historyLimits, keepId };
+    await this.#context.proposeToRun(
+      { type: "Update", ...target, ...message },
+      { name: `update ${JSON.stringify(name)}`, target, needsRunning: true },
+      bounds,
+    );
+    return { name, updateId };
+  }
+
+  /** Resolves with what the handler of an accepted update has returned or thrown. */
+  outcome(workflowId: string, update: StartedUpdate, bounds: WaitBounds): Promise<Outcome> {
+    const awaited = { ...update, workflowId, requestId: updateRequestId(update) };
+    return this.#context.wait<Outcome>(bounds, (call) => {
+      if (!this.#await(awaited, call)) {
+        // Catch up with the majority before reporting that the update does not exist.
+        this.#context.whenCaughtUp(call, () => {
+          if (!this.#await(awaited, call)) call.reject(new UpdateNotFoundError(awaited));
+        });
+      }
+      return {
+        timedOut: () => new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 }),
+        ended: () => {
+          this.#awaitNoMore(awaited, call);
+        },
+      };
+    });
   }
 
   /** Settles a call, now or when the result is committed. Returns false if this node knows no such update. */
-  await(update: AwaitedUpdate, call: BoundedCall<Outcome>, isCaughtUp = false): boolean {
-    const { applyLoop } = this.#options;
+  #await(update: AwaitedUpdate, call: BoundedCall<Outcome>, isCaughtUp = false): boolean {
+    const { applyLoop } = this.#context.parts;
     const { workflowId } = update;
     const record = applyLoop.machine.updateRequest(update);
     if (record === undefined) return false;
@@ -68,14 +114,14 @@ export class UpdateCalls {
       // The run that answered is gone. Its fork has handled the update again, under an id of its own.
       const fork = applyLoop.machine.findRun(workflowId, heldBy);
       const requestId = fork && mixed(update.requestId, fork.runId);
-      return requestId !== undefined && this.await({ ...update, requestId }, call, isCaughtUp);
+      return requestId !== undefined && this.#await({ ...update, requestId }, call, isCaughtUp);
     }
     const isRunning = run?.status === "running";
     const isCutShort = !isRunning && (answerSeq === undefined || run?.cancelRequested === true);
     if (!isCaughtUp && (isCutShort || record.outcome !== "done")) {
       // The id may be free, and may have been accepted again through another node.
       const again = (): void => {
-        if (!call.isOver && !this.await(update, call, true))
+        if (!call.isOver && !this.#await(update, call, true))
           call.reject(endedWithoutResult(update));
       };
       applyLoop.caughtUp().then(again, again).catch(call.reject.bind(call));
@@ -84,13 +130,13 @@ export class UpdateCalls {
         call.resolve.bind(call),
         call.reject.bind(call),
       );
-    } else if (isRunning) this.#add({ update, call });
+    } else if (isRunning) subscribe(this.#waits, nameOf(update), { update, call });
     else call.reject(endedWithoutResult(update));
     return true;
   }
 
   /** Unsubscribes a call. */
-  awaitNoMore(update: AwaitedUpdate, call: BoundedCall<Outcome>): void {
+  #awaitNoMore(update: AwaitedUpdate, call: BoundedCall<Outcome>): void {
     const waits = this.#waits.get(nameOf(update)) ?? new Set();
     for (const wait of waits) if (wait.call === call) waits.delete(wait);
     if (waits.size === 0) this.#waits.delete(nameOf(update));
@@ -119,20 +165,13 @@ export class UpdateCalls {
     const waits = Array.from(this.#waits.values(), (some) => [...some]).flat();
     for (const { update, call } of waits) {
       if (!matches(update)) continue;
-      this.awaitNoMore(update, call);
-      if (!this.await(update, call)) call.reject(new UpdateNotFoundError(update));
+      this.#awaitNoMore(update, call);
+      if (!this.#await(update, call)) call.reject(new UpdateNotFoundError(update));
     }
   }
 
-  #add(wait: Wait): void {
-    const name = nameOf(wait.update);
-    const others = this.#waits.get(name);
-    if (others === undefined) this.#waits.set(name, new Set([wait]));
-    else others.add(wait);
-  }
-
   async #read(run: RunName, seq: number): Promise<Outcome> {
-    const { applyLoop, reader } = this.#options;
+    const { applyLoop, reader } = this.#context.parts;
     const view = applyLoop.machine.findRun(run.workflowId, run.runNumber);
     const command = view && (await reader.events(view, seq)).events[0]?.command;
     invariant(command?.type === "UpdateCompleted", () => `event ${seq} is not an update result`);
@@ -171,13 +210,6 @@ interface Passed<Call = Update> {
   readonly changes?: Partial<Call> | undefined;
 }
 
-export interface UpdateGateOptions {
-  readonly applyLoop: ApplyLoop;
-  readonly scheduler: Scheduler;
-  /** Queries the function of a run, on any node that can answer. */
-  readonly query: (run: RunView, question: Question, timeoutMs: number) => Promise<Uint8Array>;
-}
-
 /**
  * UpdateGate queues updates on the leader until their validators can see the updates before them.
  *
@@ -185,12 +217,12 @@ export interface UpdateGateOptions {
  * So two conflicting updates cannot both be accepted.
  */
 export class UpdateGate {
-  readonly #options: UpdateGateOptions;
+  readonly #context: CallContext;
   /** The tail of each queue. It resolves when the next update may enter. */
   readonly #tails = new ChurnMap<string, Promise<void>>();
 
-  constructor(options: UpdateGateOptions) {
-    this.#options = options;
+  constructor(context: CallContext) {
+    this.#context = context;
   }
 
   /** Proposes an update, unless its validator refuses it. */
@@ -229,7 +261,7 @@ export class UpdateGate {
   }
 
   async #catchUp(): Promise<boolean> {
-    return this.#options.applyLoop.caughtUp().then(
+    return this.#context.parts.applyLoop.caughtUp().then(
       () => true,
       () => false,
     );
@@ -237,7 +269,7 @@ export class UpdateGate {
 
   /** Validates the update of a start against the run that will get it, if that exists already. */
   async #ofStart(start: RunStart): Promise<Passed<RunStart> | null> {
-    const { machine } = this.#options.applyLoop;
+    const { machine } = this.#context.parts.applyLoop;
     const message = firstMessage(start);
     invariant(start.update !== undefined && message?.type === "Update", "the start has no update");
     const { sent = message.payload, ...update } = start.update;
@@ -262,7 +294,7 @@ export class UpdateGate {
 
   /** Validates an update; rejects if it is refused. Null if no node answered, or the run is not ready. */
   async #validated(update: Update): Promise<Passed | null> {
-    const { applyLoop, query } = this.#options;
+    const { applyLoop } = this.#context.parts;
     const { name, payload: input } = update;
     const run = applyLoop.machine.targetRun(update);
     const isOther = update.workflowName !== undefined && update.workflowName !== run?.workflowName;
@@ -275,7 +307,8 @@ export class UpdateGate {
     if (first?.type === "call" && (first.outcome === "done" || update.keepId !== true)) {
       return { isFree: true };
     }
-    const response = query(run, { type: "validation", name, input }, VALIDATION_MS);
+    const question = { type: "validation", name, input } as const;
+    const response = this.#context.queries.queryRun(run, question, VALIDATION_MS);
     const answer = await this.#withTimeout(response);
     if (answer === null || answer.length === 0) return null;
     const decoded = decodePayload(answer, "the answer of a validator");
@@ -290,7 +323,7 @@ export class UpdateGate {
 
   /** Resolves with null on timeout, or if no node has the definition yet. */
   async #withTimeout(response: Promise<Uint8Array>): Promise<Uint8Array | null> {
-    const { scheduler } = this.#options;
+    const { scheduler } = this.#context.parts;
     return new Promise((resolve, reject) => {
       const timer = scheduler.setTimeout(() => {
         resolve(null);

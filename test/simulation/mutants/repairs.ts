@@ -99,7 +99,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     "runs time out with signals, and none needs attention",
     {
       file: "src/workflow/group.ts",
-      original: "this.calls.verdicts.leads();",
+      original: "this.#verdicts.leads();",
       replacement: "",
       test: decided("a restart forgets no verdict that is due"),
     },

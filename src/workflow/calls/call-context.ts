@@ -1,0 +1,267 @@
+/**
+ * CallContext is what every call on a group is made of: it proposes commands, reads the state and waits. Each of these ends at the
+ * caller's timeout or abort (its "bounds"), or when the node closes. calls.ts lists the calls.
+ */
+import type { Stall } from "../../api/cluster.ts";
+import type { StepQueueDescription } from "../../api/queue-handle.ts";
+import type { CallBounds, ReadBounds, WaitBounds } from "../../api/service.ts";
+import { NoQuorumError, ReadTimeoutError, RuntimeClosedError } from "../../errors/index.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
+import type { RequestName } from "../../machine/requests.ts";
+import { LEVELS } from "../../model/base/levels.ts";
+import type { HistoryLimits } from "../../model/base/limits.ts";
+import { type CallCommand, type Command, encodeCommand } from "../../model/commands/command.ts";
+import type { ReplicatedLog } from "../../model/state/replicated-log.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import { ChurnSet } from "../../util/churn-map.ts";
+import type { IdSource } from "../../util/ids.ts";
+import type { Logger } from "../../util/logger.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
+import type { ApplyLoop } from "../apply/apply-loop.ts";
+import type { AwaitedRuns } from "../attempt/awaited-runs.ts";
+import type { QueryResult, RunStatusReader, StepsOnNode } from "../cache/run-status.ts";
+import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
+import type { Registry } from "../execution/registry.ts";
+import type { RunGuard } from "../execution/run-guard.ts";
+import type { Proposals } from "../leader/proposals.ts";
+import {
+  type BoundedCall,
+  type BoundedCalls,
+  type CallHandler,
+  callWithin,
+} from "./bounded-call.ts";
+import { type CallOfRun, checkCallResult } from "./call-answers.ts";
+import type { LeaderLink } from "./leader-link.ts";
+import {
+  type Accept,
+  acceptCall,
+  ProposedCall,
+  type ProposedCallOptions,
+} from "./proposed-call.ts";
+import type { QueryCalls } from "./query-calls.ts";
+import type { RunReader } from "./run-reader.ts";
+import { RunWaits } from "./run-waits.ts";
+import type { UnhandledCalls } from "./unhandled-calls.ts";
+import { hasUpdate, UpdateGate } from "./update-calls.ts";
+
+/** The parts and settings of a group that calls use. Code that only looks at this node's state takes these instead of the context. */
+export interface GroupParts {
+  readonly nodeId: string;
+  readonly log: ReplicatedLog;
+  readonly applyLoop: ApplyLoop;
+  readonly proposals: Proposals;
+  readonly reader: RunReader;
+  readonly registry: Registry;
+  readonly engine: {
+    query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
+    afterTurn(): Promise<void>;
+    retry(run: RunName): boolean;
+    awaitsStep(run: ActiveRun, key: string): boolean;
+    stepsOf(run: RunName): StepsOnNode;
+    stepQueues(name: string | null): StepQueueDescription[] | null;
+    readonly runStatus: RunStatusReader;
+    readonly progress: { readonly stall: Stall | null };
+    readonly awaitedRuns: AwaitedRuns;
+  };
+  readonly scheduler: Scheduler;
+  readonly ids: IdSource;
+  readonly logger: Logger;
+  readonly guard: RunGuard;
+  /** Link to the other nodes; null when there are none. */
+  readonly link: LeaderLink | null;
+  /** True if the state lists members. Calls then wait while the cluster is being founded. */
+  readonly isCluster: boolean;
+  readonly settings: ExecutorSettings;
+  readonly historyLimits: HistoryLimits;
+  readonly payloadBytesMax: number;
+  /** Used only in error messages. */
+  readonly inFlightBytesMax: number;
+  /** How long a wait may take to find the first leader, in ms. @defaultValue 10 s */
+  readonly callTimeoutMs: number | undefined;
+  /** Reported in this node's statistics; see `ClusterStats.deletedAfterMs`. */
+  readonly deletedAfterMs: () => number | null;
+  /** Used only to report its size. */
+  readonly dataDir: string | undefined;
+  /** Returns the highest log index known here to be committed. @defaultValue the applied index */
+  readonly commitIndex: (() => Promise<number>) | undefined;
+}
+
+/** Proposes, reads and waits for the calls of one group on this node. */
+export class CallContext {
+  readonly parts: GroupParts;
+  readonly queries: QueryCalls;
+  readonly waits: RunWaits;
+  /** The leader's checks before it proposes a call. */
+  readonly #checks: { readonly gate: UpdateGate; readonly unhandled: UnhandledCalls };
+  readonly #inFlight: BoundedCalls;
+  /** Error for all calls after `close`; null until then. */
+  #closed: Error | null = null;
+
+  constructor(parts: GroupParts, queries: QueryCalls, unhandled: UnhandledCalls) {
+    this.parts = parts;
+    this.queries = queries;
+    this.waits = new RunWaits(this);
+    this.#checks = { gate: new UpdateGate(this), unhandled };
+    this.#inFlight = { scheduler: parts.scheduler, calls: new ChurnSet() };
+  }
+
+  // ---- proposing
+
+  /** Returns the id by which the state machine recognizes a repeat of the call: the caller's, or else a new one. */
+  requestId({ requestId }: CallBounds): Uint8Array {
+    return requestId ?? this.parts.ids.id16();
+  }
+
+  /** Gets a command into the log through whichever node leads, and resolves once this node has applied it. */
+  propose<T>(bounds: WaitBounds, options: ProposedCallOptions<T>): Promise<T> {
+    return this.wait<T>(bounds, (call) => {
+      const proposed = new ProposedCall<T>(call, options, this.parts);
+      proposed.start();
+      return proposed;
+    });
+  }
+
+  /** Proposes a command as it is, and ignores its result. For `name` and `request`, see ProposedCallOptions. */
+  async proposeCommand(
+    command: Command,
+    name: string,
+    bounds: CallBounds,
+    request: RequestName | null = null,
+  ): Promise<void> {
+    const encode = (): Uint8Array => encodeCommand(command);
+    await this.propose(bounds, { encode, request, name, answer: () => null });
+  }
+
+  /** Proposes a command that addresses a run. If the state machine refuses it, rejects with the matching error. */
+  proposeToRun(
+    command: CallCommand,
+    called: Omit<CallOfRun, "limits">,
+    bounds: CallBounds,
+  ): Promise<void> {
+    const { applyLoop, historyLimits } = this.parts;
+    return this.propose<void>(bounds, {
+      encode: (knownLevel) => encodeCall(command, knownLevel),
+      request: command,
+      acceptOf: () => this.acceptOf(command),
+      name: `${called.name} of ${JSON.stringify(command.workflowId)}`,
+      answer: (result) => {
+        checkCallResult({ ...called, limits: historyLimits }, result, applyLoop.machine);
+      },
+    });
+  }
+
+  /**
+   * Checks and proposes a call on the leader, whether another node has forwarded it or it is the leader's own.
+   * @throws {MalformedBytesError} when the bytes are not a call.
+   */
+  readonly accept: Accept = (command) => acceptCall(command, this.parts, this.#checks);
+
+  /** Returns `accept` if the leader must check this call of its own. Other calls are proposed directly, which saves decoding them. */
+  acceptOf(call: Command): Accept | undefined {
+    return hasUpdate(call) || this.#checks.unhandled.concerns(call) ? this.accept : undefined;
+  }
+
+  // ---- reading
+
+  /**
+   * Reads with the consistency that the bounds request. `isOver` returns true once the caller has stopped waiting.
+   * A search can be slow by itself, so with `isSearch` a timeout during `read` is a ReadTimeoutError and does not blame the quorum.
+   */
+  async read<T>(
+    bounds: ReadBounds,
+    read: (reader: RunReader, isOver: () => boolean) => T | Promise<T>,
+    { isSearch = false }: { readonly isSearch?: boolean } = {},
+  ): Promise<T> {
+    const { applyLoop, reader } = this.parts;
+    let [isSearching, isOver] = [false, false];
+    const work = async (): Promise<T> => {
+      await applyLoop.readable(bounds);
+      isSearching = isSearch;
+      return read(reader, () => isOver);
+    };
+    try {
+      return await this.bounded(bounds, work, () =>
+        isSearching ? new ReadTimeoutError(bounds) : null,
+      );
+    } finally {
+      isOver = true;
+    }
+  }
+
+  /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
+  caughtUp(bounds: CallBounds): Promise<void> {
+    return this.bounded(bounds, () => this.parts.applyLoop.caughtUp());
+  }
+
+  /** Calls `then` once this node has caught up, unless `call` is over by then. */
+  whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
+    const { applyLoop, callTimeoutMs: timeoutMs = 10_000 } = this.parts;
+    const caughtUp = applyLoop.hasSeenLeader
+      ? applyLoop.caughtUp()
+      : this.caughtUp({ timeoutMs, abortSignal: undefined });
+    const done = caughtUp.then(() => {
+      if (!call.isOver) then();
+    });
+    // Errors, such as an unreadable row, go to the caller.
+    done.catch(call.reject.bind(call));
+  }
+
+  // ---- waiting
+
+  /** Makes a call that `start` settles, unless the bounds or `close` end it first. */
+  wait<T>(bounds: WaitBounds, start: (call: BoundedCall<T>) => CallHandler): Promise<T> {
+    if (this.#closed !== null) return Promise.reject(this.#closed);
+    return callWithin<T>(bounds, this.#inFlight, start);
+  }
+
+  /** Waits without a timeout until the call is resolved. `subscribe` returns the function that undoes it, which runs however the wait ends. */
+  until(
+    abortSignal: AbortSignal | undefined,
+    subscribe: (call: BoundedCall<void>) => () => void,
+  ): Promise<void> {
+    return this.wait<void>({ timeoutMs: undefined, abortSignal }, (call) => ({
+      timedOut: () => new RuntimeClosedError(),
+      ended: subscribe(call),
+    }));
+  }
+
+  /** Runs `work` within a call's bounds. A timeout blames the quorum, unless `late` returns another error. */
+  bounded<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error | null): Promise<T> {
+    const { applyLoop, log } = this.parts;
+    const { group, database } = log;
+    return this.wait<T>(bounds, (call) => {
+      this.#untilFirstLeader(call, work).then(call.resolve.bind(call), call.reject.bind(call));
+      // A majority may have answered while this node was still reading or applying.
+      const found = "did not respond on this node within callTimeout";
+      const timedOut = (): Error =>
+        late?.() ?? new NoQuorumError(applyLoop.hasSeenLeader ? { group, found, database } : log);
+      return { timedOut, ended: () => {} };
+    });
+  }
+
+  /** Repeats a read that finds no quorum, as long as this node has not seen its first leader. */
+  #untilFirstLeader<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
+    if (this.parts.applyLoop.hasSeenLeader) return read();
+    return read().catch((error: unknown) => {
+      if (call.isOver || !(error instanceof NoQuorumError)) throw error;
+      return this.#untilFirstLeader(call, read);
+    });
+  }
+
+  /** Rejects all calls in flight, and all later ones. */
+  close(reason: Error): void {
+    this.#closed ??= reason;
+    for (const call of this.#inFlight.calls) call.reject(reason);
+    this.queries.close();
+  }
+}
+
+/**
+ * Encodes a call for the command level that all members support. Members of version 0.1 lack three fields, without which the call still
+ * works: for example, they remember a signal's id only for the dedupe window.
+ */
+function encodeCall(command: CallCommand, knownLevel: number): Uint8Array {
+  if (knownLevel >= LEVELS.callTargets) return encodeCommand(command);
+  const absent = { keepId: undefined, workflowName: undefined, follow: undefined };
+  return encodeCommand({ ...command, ...absent });
+}

@@ -1,0 +1,231 @@
+/**
+ * Starting a run. Most starts are one proposal.
+ *
+ * A start may find that the run with its workflow id is about to end, and so might never handle the start's signal or update. The state
+ * machine then answers `closing` and changes nothing; the start is repeated after that run's end, and creates the next run. If the end
+ * does not come in time, the last attempt is made without `awaitsEnd`, and so goes to the ending run.
+ */
+import type { CallBounds, StartAnswer, StartRequest } from "../../api/service.ts";
+import { WaitTimeoutError, WorkflowNotFoundError } from "../../errors/index.ts";
+import type { CommandResult } from "../../machine/effects.ts";
+import { LEVELS } from "../../model/base/levels.ts";
+import { REPLAY_RULES, rulesAt } from "../../model/base/replay-rules.ts";
+import { encodeCommand, type RunStart } from "../../model/commands/command.ts";
+import { COMMAND_LEVEL } from "../../model/commands/command-levels.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
+import { firstSignal, firstUpdate } from "../execution/context/send-ids.ts";
+import type { RunExecutor } from "../execution/executor.ts";
+import { activeTracing } from "../execution/tracing.ts";
+import { startAnswer } from "./call-answers.ts";
+import type { CallContext, GroupParts } from "./call-context.ts";
+import type { ProposedCallOptions } from "./proposed-call.ts";
+
+/** Time that the last attempt gets, in ms; at most half of the call's. */
+const LAST_ATTEMPT_MS = 1000;
+/** Range of the interval at which a waiting start checks the ending run, in ms. */
+const [CHECK_MS_MIN, CHECK_MS_MAX] = [20, 500];
+/** Monotonic time from which the leader is asked again to load a run, however many starts wait for it. */
+const nextLoads = new WeakMap<object, number>();
+const NOT_ENDED =
+  "the run is ending, but has not ended in time for a start; the start goes to this run, which may not handle it";
+
+/** Starts a run, or finds the existing one. */
+export function startRun(
+  context: CallContext,
+  request: StartRequest,
+  bounds: CallBounds,
+): Promise<StartAnswer> {
+  const { logger, nodeId } = context.parts;
+  const tracing = activeTracing(logger);
+  if (tracing === null) return proposeStart(context, request, bounds);
+  return tracing.clientStart(request, { nodeId }, (trace) =>
+    proposeStart(context, { ...request, trace }, bounds),
+  );
+}
+
+function proposeStart(
+  context: CallContext,
+  request: TracedStart,
+  bounds: CallBounds,
+): Promise<StartAnswer> {
+  const start = new StartCall(request, bounds, context.parts);
+  const mayJoin = (request.update ?? request.debounceMs) !== undefined;
+  if (!mayJoin && !wantsLiveRun(start.request)) return context.propose(bounds, start);
+  return startOrJoin(context, start, bounds).then((result) => start.answer(result));
+}
+
+type TracedStart = StartRequest & Pick<RunStart, "trace">;
+
+/** The proposal of a start. Every attempt has the same request id. */
+class StartCall implements ProposedCallOptions<StartAnswer> {
+  readonly request: RunStart;
+  readonly #input: StartRequest;
+  readonly #parts: GroupParts;
+
+  constructor(input: TracedStart, bounds: CallBounds, parts: GroupParts) {
+    const { ids, historyLimits } = parts;
+    this.#input = input;
+    this.#parts = parts;
+    // No spread, which would allocate several times as much. The type ensures that no field is left out.
+    this.request = {
+      type: "RunStart",
+      requestId: bounds.requestId ?? ids.id16(),
+      runId: ids.id16(),
+      workflowId: input.workflowId,
+      workflowName: input.workflowName,
+      workflowVersion: input.workflowVersion,
+      input: input.input,
+      ifRunning: input.ifRunning,
+      ifClosed: input.ifClosed,
+      runTimeoutMs: input.runTimeoutMs,
+      startDelayMs: input.startDelayMs,
+      attributes: input.attributes,
+      searchable: input.searchable,
+      memo: input.memo,
+      metadata: input.metadata,
+      onFailure: input.onFailure,
+      retentionMs: input.retentionMs,
+      signal: firstSignal(input),
+      update: firstUpdate(input),
+      place: input.place,
+      debounceMs: input.debounceMs,
+      debounceMaxMs: input.debounceMaxMs,
+      debounceKey: input.debounceKey,
+      trace: input.trace,
+      historyEventsMax: historyLimits.historyEventsMax,
+      historyBytesMax: historyLimits.historyBytesMax,
+      rules: REPLAY_RULES,
+    } satisfies RunStart & Record<keyof TracedStart, unknown>;
+  }
+
+  get name(): string {
+    return `start of ${JSON.stringify(this.request.workflowId)}`;
+  }
+
+  encode(knownLevel: number): Uint8Array {
+    return encodeStart(this.request, knownLevel);
+  }
+
+  answer(result: CommandResult): StartAnswer {
+    const { applyLoop, historyLimits: limits } = this.#parts;
+    return startAnswer(this.#input, result, { machine: applyLoop.machine, limits });
+  }
+}
+
+/** Encodes a start for the command level that all members support. Newer fields are left out where the start works without them. */
+function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
+  if (knownLevel >= COMMAND_LEVEL) return encodeCommand(start);
+  return encodeCommand({
+    ...start,
+    rules: rulesAt(knownLevel),
+    searchable: knownLevel >= LEVELS.searchable ? start.searchable : undefined,
+    trace: knownLevel >= LEVELS.trace ? start.trace : undefined,
+    awaitsEnd: knownLevel >= LEVELS.endingRuns ? start.awaitsEnd : undefined,
+  });
+}
+
+/** True if a start has a signal, or asks for a new run after a cancelled one. */
+function wantsLiveRun({ signal, ifClosed }: RunStart): boolean {
+  return signal !== undefined || ifClosed === "startNew" || ifClosed === "startNewIfFailed";
+}
+
+/** Proposes a start until no ending run is in its way, or its time is over. */
+async function startOrJoin(
+  context: CallContext,
+  { request: start, name }: StartCall,
+  bounds: CallBounds,
+): Promise<CommandResult> {
+  const { parts } = context;
+  const until = parts.scheduler.now() + bounds.timeoutMs;
+  const left = (reserveMs = 0): CallBounds => ({
+    ...bounds,
+    timeoutMs: Math.max(0, until - reserveMs - parts.scheduler.now()),
+  });
+  let request = { ...start, awaitsEnd: wantsLiveRun(start) };
+  for (;;) {
+    const result = await context.propose(left(), {
+      request,
+      name,
+      encode: encodeStart.bind(null, request),
+      acceptOf: context.acceptOf.bind(context, request),
+      answer: (answer) => answer,
+    });
+    if (result.type !== "start" || result.outcome !== "closing") return result;
+    const run = { workflowId: result.workflowId ?? start.workflowId, runNumber: result.runNumber };
+    const reserveMs = request.awaitsEnd ? Math.min(LAST_ATTEMPT_MS, bounds.timeoutMs / 2) : 0;
+    const isOwn = request.awaitsEnd && isWithin(bounds.caller, run, parts);
+    if (!isOwn && (await waitForEnd(context, run, request, left(reserveMs)))) continue;
+    if (!request.awaitsEnd) return result;
+    request = { ...start, awaitsEnd: false };
+  }
+}
+
+/** True if the caller is `run` or a descendant, so that `run` may be waiting for it. */
+function isWithin(caller: RunName | undefined, run: RunName, parts: GroupParts): boolean {
+  // An id can be used again, so parents may form a cycle.
+  for (const seen = new Set<string>(); caller !== undefined && !seen.has(caller.workflowId); ) {
+    if (seen.add(caller.workflowId).has(run.workflowId)) return true;
+    const found = parts.applyLoop.machine.findRun(caller.workflowId);
+    const start = found && parts.reader.eventAt(found, 0)?.command;
+    caller = start?.type === "RunStart" ? start.parent : undefined;
+  }
+  return false;
+}
+
+/** Returns true once the start should be repeated as it is, and false if it must stop waiting. */
+async function waitForEnd(
+  { parts: { applyLoop, engine, scheduler, logger }, queries, waits }: CallContext,
+  run: RunName,
+  start: RunStart,
+  bounds: CallBounds,
+): Promise<boolean> {
+  const [from, { machineTime }] = [scheduler.now(), applyLoop.machine];
+  const end = waits.ending(run, bounds).then(
+    () => "ended",
+    (error: unknown) => {
+      if (error instanceof WaitTimeoutError) return "late";
+      if (error instanceof WorkflowNotFoundError) return "ended";
+      throw error;
+    },
+  );
+  const check = (executor: RunExecutor): string | null => {
+    if (start.awaitsEnd !== true) return null;
+    if (start.signal && executor.signals.isAwaited(start.signal.name)) return "awaited";
+    return isStepAtRisk(executor, machineTime, scheduler.now() - from) ? "late" : null;
+  };
+  let found: string | null = null;
+  while (found === null) {
+    const delayMs = Math.min(CHECK_MS_MIN + (scheduler.now() - from) / 4, CHECK_MS_MAX);
+    found = await new Promise<string | null>((resolve, reject) => {
+      const timer = scheduler.setTimeout(() => resolve(null), Math.ceil(delayMs));
+      void end.then(resolve, reject).finally(() => scheduler.clearTimeout(timer));
+    });
+    if (found !== null) break;
+    // The caller may have repeated the request at another node.
+    const result = applyLoop.machine.requestResult(start);
+    if (result?.type === "start" && result.outcome !== "closing") return true;
+    // A query loads the run, which could otherwise wait for room in the leader's cache.
+    const remote = applyLoop.term === null && applyLoop.machine.activeRun(run.workflowId);
+    if (remote && scheduler.now() >= (nextLoads.get(remote) ?? 0)) {
+      nextLoads.set(remote, scheduler.now() + CHECK_MS_MAX);
+      queries.nodeThatReplays(run, CHECK_MS_MAX).catch(() => null);
+    }
+    const checked = engine.query(run, check).then(async (response) => {
+      await engine.afterTurn();
+      return response.type === "answered" ? response.answer : null;
+    });
+    found = await Promise.race([end, checked]);
+  }
+  if (found === "late" && start.awaitsEnd === true) logger.warn({ ...run }, NOT_ENDED);
+  return found === "ended";
+}
+
+/** True if a step that was running at machine time `since` could time out. It may be the caller, through a client other than its own. */
+function isStepAtRisk(executor: RunExecutor, since: number, waitedMs: number): boolean {
+  return [...executor.operations.pending()].some(({ key, work, calledAt }) => {
+    if (work.type !== "step" || (executor.run.pending(key)?.deadline ?? calledAt) > since)
+      return false;
+    const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work.settings;
+    return [timeoutMs, totalTimeoutMs, heartbeatTimeoutMs].some((ms) => ms && waitedMs >= ms / 2);
+  });
+}
