@@ -403,7 +403,7 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
   /**
    * The asynchronous form of {@link WorkflowContext.isPatched}.
    *
-   * @deprecated Use {@link WorkflowContext.isPatched} for new markers, because the `await` of this form lets parallel code get ahead. Leave
+   * @deprecated Use `ctx.isPatched` for new markers, because the `await` of this form lets parallel code get ahead. Leave
    * an existing marker in its form while runs that have passed it are in progress: changing it can reorder their calls.
    */
   patched(id: string): Promise<boolean>;
