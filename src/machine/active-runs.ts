@@ -4,6 +4,9 @@
  *
  * A million runs may be sleeping, so each must be small: the run id is stored as a string, values common to many runs are shared, and the
  * map of pending operations is allocated only when needed.
+ *
+ * A run *owes* what it has left undone and an operator should know about, such as a compensation that failed (owed.ts). A *parked* step has
+ * run out of attempts and waits for an operator (parked.ts).
  */
 
 import {
@@ -50,11 +53,11 @@ export type NewRun = Omit<
 > & {
   /** @defaultValue null */
   readonly pauseSeq?: number | null | undefined;
-  /** The newest run that was forked from it. @defaultValue none */
+  /** The newest run that was forked from this run. @defaultValue none */
   readonly forkedTo?: RunName | undefined;
-  /** Keys of the compensations that it owes. @defaultValue none */
+  /** Keys of the run's compensations that have failed and not succeeded since. @defaultValue none */
   readonly owed?: readonly string[] | undefined;
-  /** Keys of the parked steps that it has given up. @defaultValue none */
+  /** Keys of the steps that the run has given up although they may have taken effect. @defaultValue none */
   readonly leftParked?: readonly string[] | undefined;
 };
 
@@ -66,32 +69,30 @@ export interface WorkflowInUse {
   readonly runs: number;
 }
 
-/** A WorkflowInUse with a mutable count. */
+/** A WorkflowInUse whose count the runs of the definition update as they start and end. */
 interface CountedWorkflow extends WorkflowInUse {
   runs: number;
 }
 
-/** In memory a bit next to those of RUN_FLAGS; the run record has a separate field. */
+/** Shares one number with RUN_FLAGS to save a field on each run. The stored record has a separate field, so `flags` masks this bit. */
 const CANCEL_REQUESTED = 2 ** 29;
-/** Likewise for the pause. */
+/** Set while the run has an entry in `pauseSeqs`, which saves the lookup for all other runs. Not part of the stored flags. */
 const PAUSED = 2 ** 28;
-/** In memory only: it started executing without a wait. */
+/** Set if the run executed from `startedAt` on, as most do, so that it needs no entry in `executionStarts`. Not stored. */
 const STARTED_AT_ONCE = 2 ** 27;
 
 /** Seq of the Pause of each paused run. Few runs are paused, so this saves a field on all others. */
 const pauseSeqs = new WeakMap<MachineRun, number>();
-/** Newest fork of each active run that has one, which is rarer still. */
+/** Values of `MachineRun.forkedTo`. Like the maps below, this replaces a field that few runs would use. */
 const forks = new WeakMap<MachineRun, RunName>();
-/** The compensations that active runs owe. */
 const owedKeys = new WeakMap<MachineRun, readonly string[]>();
-/** The parked steps that active runs have given up. */
 const leftKeys = new WeakMap<MachineRun, readonly string[]>();
-/** When runs that had to wait started executing. */
+/** Machine time at which a run's start delay, debounce or wait in a queue ended. */
 const executionStarts = new WeakMap<MachineRun, number>();
 
 const NONE_PENDING: readonly PendingOperation[] = [];
 
-/** An active run. */
+/** An active run as apply changes it. The engine sees the same object through the read-only interface `ActiveRun`. */
 export class MachineRun implements ActiveRun, TailOwner {
   readonly workflowId: string;
   readonly runNumber: number;
@@ -104,9 +105,9 @@ export class MachineRun implements ActiveRun, TailOwner {
   tail: RowTail | null = null;
   readonly #workflow: CountedWorkflow;
   readonly #runId: string;
-  /** Bits of RUN_FLAGS, and CANCEL_REQUESTED. */
+  /** Bits of RUN_FLAGS, and CANCEL_REQUESTED, PAUSED and STARTED_AT_ONCE. */
   #bits: number;
-  /** Most sleeping runs have a single pending operation. A map for it would be half of the run's memory. */
+  /** A single pending operation is stored without a map. Most sleeping runs have just one, and a map would be half of their memory. */
   #pending: PendingOperation | Map<string, PendingOperation> | null = null;
 
   /** `workflow` is the run's definition, in the one copy that all its runs share. */
@@ -124,8 +125,8 @@ export class MachineRun implements ActiveRun, TailOwner {
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
     if (run.owed !== undefined) this.owed = run.owed;
     if (run.leftParked !== undefined) this.leftParked = run.leftParked;
-    // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
-    // pieces.
+    // A string of one character per byte takes a sixth of the memory of a typed array. It is built in one call, because V8 would store a
+    // concatenated string as its separate pieces.
     const { buffer, byteOffset, length } = run.runId;
     this.#runId = latin1Of(buffer, byteOffset, byteOffset + length);
   }
@@ -151,7 +152,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     return (this.#bits & CANCEL_REQUESTED) !== 0;
   }
 
-  /** Records that its history has a Cancel. */
+  /** Records that the run's history has a Cancel. The caller must write the run record. */
   cancelled(): void {
     this.#bits |= CANCEL_REQUESTED;
   }
@@ -170,17 +171,16 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.#bits |= PAUSED;
   }
 
-  /** The newest run that was forked from it, if any. */
+  /** The newest run that was forked from this run, if any. */
   get forkedTo(): RunName | undefined {
     return forks.get(this);
   }
 
-  /** Records that another run was forked from it. */
   forked(to: RunName): void {
     forks.set(this, to);
   }
 
-  /** Keys of the compensations that it owes; never empty. */
+  /** Keys of the run's compensations that have failed and not succeeded since; undefined instead of an empty list. */
   get owed(): readonly string[] | undefined {
     return owedKeys.get(this);
   }
@@ -190,7 +190,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     else owedKeys.delete(this);
   }
 
-  /** Keys of the parked steps that it has given up; never empty. */
+  /** Keys of the steps and sagas that the run has given up although they may have taken effect; undefined instead of an empty list. */
   get leftParked(): readonly string[] | undefined {
     return leftKeys.get(this);
   }
@@ -204,7 +204,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     return (this.#bits & STARTED_AT_ONCE) === 0 ? executionStarts.get(this) : this.startedAt;
   }
 
-  /** Notes that the run waits for no start delay, debounce or queue from this time on. */
+  /** Records when the run's start delay, debounce or wait in a queue ended, so that wait-time.ts need not read the history. */
   startsExecuting(machineTime: number): void {
     if (machineTime === this.startedAt) this.#bits |= STARTED_AT_ONCE;
     else executionStarts.set(this, machineTime);
@@ -218,19 +218,19 @@ export class MachineRun implements ActiveRun, TailOwner {
     return (this.#bits & RUN_FLAGS[flag]) !== 0;
   }
 
-  /** Sets a flag. The caller must write the run record. */
+  /** Sets a flag in memory. The caller must write the run record, otherwise a restart loses the flag. */
   setFlag(flag: RunFlag): void {
     this.#bits |= RUN_FLAGS[flag];
   }
 
-  /** Returns a new copy on every call. */
+  /** Allocates a copy on every call, because the id is stored as a string. Use `hasRunId` to compare. */
   get runId(): Uint8Array {
     const bytes = new Uint8Array(this.#runId.length);
     for (let at = 0; at < bytes.length; at += 1) bytes[at] = this.#runId.charCodeAt(at);
     return bytes;
   }
 
-  /** Returns true if this run has the run id. */
+  /** Compares run ids without the allocation of `runId`. */
   hasRunId(runId: Uint8Array): boolean {
     if (runId.length !== this.#runId.length) return false;
     for (let at = 0; at < runId.length; at += 1) {
@@ -270,7 +270,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   }
 }
 
-/** Maximum number of interned operation keys. The table is cleared when it is full. */
+/** Maximum number of interned operation keys. A full table is cleared, so that keys that never recur do not pile up. */
 const SHARED_KEYS_MAX = 1024;
 
 /** The active runs of a group by workflow id. Invariant: at most one per workflow id. */
@@ -279,11 +279,11 @@ export class ActiveRuns {
   readonly queues: Queues = new Queues();
   readonly debounced: DebouncedRuns<MachineRun> = new DebouncedRuns();
   readonly savedEvents: SavedEvents = new SavedEvents();
-  /** True if the state is known to have the fence rows (see starts.ts). */
+  /** True once `putFences` (starts.ts) has found or written the separator rows of the status index, so that later starts skip the read. */
   areFenced = false;
-  /** See `Machine.foreverChanges`. */
+  /** Counts how often an ended run gained or lost the retention "forever". The leader counts such runs again when this changes. */
   foreverChanges = 0;
-  /** See `Machine.runIndex`. */
+  /** An optional in-memory index of runs, which apply notifies of each start, end and deletion. */
   index: RunIndex | null = null;
   readonly #byWorkflowId = new ChurnMap<string, MachineRun>();
   /** One shared object per definition, by version and name. */
@@ -362,7 +362,7 @@ export class ActiveRuns {
   #compact(operation: PendingOperation): PendingOperation {
     const { deadline, attempt, progress, child, place, debounceKey } = operation;
     const key = this.sharedKey(operation.key);
-    // No spread, since there may be a million timers: with one, the object takes 250 bytes more.
+    // The fields are listed because a spread makes the object 250 bytes larger, and there may be a million timers.
     const timer = { key, deadline, attempt, progress };
     if (child !== undefined) return { ...timer, child };
     const kept = place === undefined ? timer : this.queues.withQueueEntry(timer, place);
@@ -376,7 +376,7 @@ export class ActiveRuns {
 
   #workflow({ workflowName: name, workflowVersion: version }: NewRun): CountedWorkflow {
     const newest = this.#newestWorkflow;
-    // Most runs have the same definition as the previous one.
+    // Most runs have the same definition as the run added before them, so this saves building a key and looking it up.
     if (newest !== null && newest.name === name && newest.version === version) return newest;
     const key = `${version} ${name}`;
     const workflow = this.#workflows.get(key) ?? { name, version, runs: 0 };
@@ -386,7 +386,8 @@ export class ActiveRuns {
   }
 }
 
-// Debounced runs. The index is not state: it is updated by apply and rebuilt on load.
+// A debounced run waits to start, and later starts with its debounce key *join* it: they replace its input instead of creating a run. The
+// index that finds it is not stored: apply updates it, and loading rebuilds it.
 
 /** The runs of one group that wait to start, by workflow name and debounce key. */
 class DebouncedRuns<R extends ActiveRun> {
@@ -404,47 +405,51 @@ class DebouncedRuns<R extends ActiveRun> {
       if (!run.cancelRequested) this.#byKey.set(nameOf(run.workflowName, now.debounceKey), run);
     } else if (before?.debounceKey !== undefined) {
       const name = nameOf(run.workflowName, before.debounceKey);
-      // Another run may have replaced a cancelled one.
+      // If this run was cancelled, a later start has not joined it and may have put a new run under the same key. That entry must stay.
       if (this.#byKey.get(name) === run) this.#byKey.delete(name);
     }
   }
 }
 
-/** Neither part contains a control character. */
+/** Joins the parts with a newline. Neither may contain a control character, so different pairs never get the same name. */
 function nameOf(workflowName: string, debounceKey: string): string {
   return `${workflowName}\n${debounceKey}`;
 }
 
-// Troubled runs need an operator's attention: failed runs, and active runs with a step that fails repeatedly or has exhausted its attempts
-// and paused the run. The index is not state: it is updated by apply and rebuilt on load.
+// Troubled runs are those that need an operator's attention, such as failed runs, and active runs with a step that fails repeatedly. The
+// index is in memory only: apply updates it, and loading rebuilds it.
 //
-// Invariant: a failed run counts until a later run of its workflow id starts or it is deleted.
+// Invariant: a failed run counts until an operator dismisses it, a later run of its workflow id starts, or it is deleted.
 
-/** A step that is being retried is reported from this many failed attempts on. Those that do not count are left out. */
+/** A run is troubled once a step that is still being retried has failed this many times, as counted by `countedAttempts`. */
 const TROUBLED_ATTEMPTS = 3;
 
-/** What an ended run can owe. */
+/**
+ * The kinds of work that an ended run can leave undone: a failed compensation, a step that it gave up, or messages that it never handled.
+ */
 export type Debt = "compensation" | "parked" | "messages";
 
 /** The troubled runs of one group. */
 export class TroubledRuns {
-  /** Number of failed runs. */
+  /** Number of failed runs that are the newest of their workflow id and have not been dismissed. */
   failed = 0;
-  /** Status keys of the other ended runs that owe something (owed.ts). */
+  /**
+   * Ended runs that have left work undone, by their key in the status index. Those counted in `failed` are left out, so none counts twice.
+   */
   readonly owing: Map<string, Debt> = new Map();
   /** Active runs that have refused a message, because their histories are full. */
   readonly full: Set<ActiveRun> = new Set();
-  /** Runs of schedules that cannot start their runs, each with the name of the error. */
+  /** A schedule is itself a run. These are the schedules that fail to start their workflow, each with the name of the error. */
   readonly failingSchedules: Map<ActiveRun, string> = new Map();
-  /** Active graphs that have dead letters. */
+  /** Active runs of graphs that have dead letters: failed nodes that are set aside for an operator to retry or discard. */
   readonly dead: Set<ActiveRun> = new Set();
-  /** Active runs with parked steps, each with their number. */
+  /** Active runs that have parked steps, each with the number of those steps. */
   readonly parked: Map<ActiveRun, number> = new Map();
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
   readonly #blockedSchedules = new Map<ActiveRun, string>();
 
-  /** Runs of schedules that keep skipping times, each with the workflow id of the run that blocks it. */
+  /** Schedules that keep skipping their due times because an earlier run has not ended, each with the workflow id of that run. */
   get blockedSchedules(): ReadonlyMap<ActiveRun, string> {
     return this.#blockedSchedules;
   }
@@ -459,7 +464,7 @@ export class TroubledRuns {
     return this.#exhausted;
   }
 
-  /** Called when an operation of a run changes from `before` to `now`; undefined means not pending. */
+  /** Updates the index when an operation of a run changes from `before` to `now`; undefined means not pending. */
   changed(
     run: ActiveRun,
     before: PendingOperation | undefined,
@@ -476,7 +481,7 @@ export class TroubledRuns {
     else if (isTroubled(before)) this.classify(run);
   }
 
-  /** Classifies a run again. */
+  /** Puts a run in `exhausted`, in `retrying` or in neither. It checks all operations, because more than one step may be failing. */
   classify(run: ActiveRun): void {
     const isExhausted = run.is("exhausted");
     if (isExhausted) this.#exhausted.add(run);
@@ -485,7 +490,7 @@ export class TroubledRuns {
     else this.#retrying.delete(run);
   }
 
-  /** Called with the new attributes of a run. */
+  /** Updates the index from a run's new attributes, which is where a schedule reports that it is blocked or cannot start its workflow. */
   attributesChanged(run: ActiveRun, attributes: readonly Attribute[]): void {
     if (run.workflowName !== SCHEDULE_WORKFLOW) return;
     const blockedBy = attributes.find(({ name }) => name === SCHEDULE_BLOCKED_BY)?.value;
@@ -496,7 +501,7 @@ export class TroubledRuns {
     else this.failingSchedules.delete(run);
   }
 
-  /** Called when a run has ended. */
+  /** Removes an ended run from all sets of active runs. */
   ended(run: ActiveRun): void {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
@@ -508,13 +513,12 @@ export class TroubledRuns {
   }
 }
 
-/** A read-only set of runs. */
 interface ReadonlyRuns extends Iterable<ActiveRun> {
   readonly size: number;
   has(run: ActiveRun): boolean;
 }
 
-/** Returns the number of a step's failed attempts that count. */
+/** Returns the number of a step's failed attempts that count towards its maximum. One that a closing node gave up does not, for example. */
 export function countedAttempts(operation: PendingOperation | undefined): number {
   return (operation?.attempt ?? 0) - (operation?.progress?.uncounted ?? 0);
 }
@@ -528,7 +532,7 @@ function hasTrouble(run: ActiveRun): boolean {
   return false;
 }
 
-// Loading: converts the rows that a host has read into input for a new machine.
+// Loading: these functions convert stored rows into input for a new machine, after a restart or a snapshot.
 
 /**
  * Builds an active run from its record and the last row of its history.
@@ -607,7 +611,7 @@ export function restoreQueue(queues: Queues, { key, value }: StateRow): void {
 }
 
 /**
- * Loads one row of a queue's starts. Rows must be loaded oldest first.
+ * Loads one row of the start times that a queue's rate limit counts. Load the oldest first, because the times are binary-searched.
  * @throws {MalformedBytesError} if the row is malformed.
  */
 export function restoreStarts(queues: Queues, { key, value }: StateRow): void {

@@ -1,8 +1,13 @@
 /**
  * Adoption: a fork takes over the children that its copied events started and that had not reported their end.
  *
- * A history does not hold a child's workflow id, policy or input, but the function does. So the fork starts with a placeholder for each
- * such child, and its leader proposes a ChildAdopt once it has replayed the function (workflow/leader/children.ts).
+ * A history does not record a child's workflow id, policy or input; only the workflow function knows them. So the fork starts with a
+ * *placeholder* for each such child, a pending operation that names no run. The leader proposes a ChildAdopt with the missing facts once it
+ * has replayed the function (workflow/leader/children.ts). Apply then does one of these:
+ * - If the child still runs, the fork becomes its parent.
+ * - With `resume`, a child that failed or was ended by its former parent is forked too, and so continues where it stopped.
+ * - With `restart`, a child that was ended by its former parent starts again from the beginning.
+ * - Otherwise the fork receives the child's end.
  *
  * Invariants: a placeholder is resolved once. A child has one parent at a time.
  */
@@ -42,13 +47,16 @@ export function hasUnadopted(run: ActiveRun): boolean {
   return false;
 }
 
-/** True for the adoption by a cancelled fork that would have resumed the child. */
+/** True if the fork was meant to resume the child but was cancelled first. The child is then left as it is, for a later fork to resume. */
 export function isResumeCancelled(run: ActiveRun, { resume, restart }: ChildAdopt): boolean {
   return run.cancelRequested && resume?.fork === null && restart === null;
 }
 
-/** Resolves a placeholder. The result is "notReached" if the child must end first: it is cleaning up, or another run waits for it.
- * It is also if the child is to be resumed and has ended since the leader looked. */
+/**
+ * Resolves a placeholder. The result "notReached" makes the leader propose again once the child has ended. That is the result if:
+ * - the child runs, but its former parent still waits for it, or has cancelled it and it must clean up before its restart;
+ * - the child is to be resumed, but the command has no fork of its last run, because that run ended after the leader had planned.
+ */
 export function adoptChild(
   run: MachineRun,
   command: ChildAdopt,
@@ -60,10 +68,11 @@ export function adoptChild(
   const first = findChild(run, command, changes) ?? findRemainingFork(run, command, changes);
   const found = repairOf(first, run, changes);
   if (found?.status === "running") return adoptRunning(run, command, found, changes);
-  // A child that is no longer stored was open when its parent ended, so the policy says what happened to it.
+  // If the child has been deleted, its history cannot say whether its parent ended it. It was open when the parent ended, so the parent
+  // did, unless the policy was to abandon it.
   const wasEnded =
     found === undefined ? child.policy.onClose !== "abandon" : isEndedByParent(found, changes);
-  // A later run of the workflow id is not this child, and keeps the id.
+  // If an unrelated later run has taken the child's workflow id, the child is neither resumed nor restarted under that id.
   const isIdFree = findRun(changes, child.workflowId, null)?.runNumber === found?.runNumber;
   const hasFailed =
     found !== undefined &&
@@ -83,7 +92,8 @@ export function adoptChild(
     settleChild(run, { key, status: "terminated", end }, changes);
   } else {
     const end = recordsOf(found, changes)(found.historyLength - 1).command;
-    // The child's error would fail the fork, and later forks would copy the cancellation.
+    // A cancelled fork is told that the child was cancelled, so that it ends as cancelled too. With the child's error it would end as
+    // failed, and the next fork would start at that failure, with the Cancel among its copied events.
     const status = isCancelled && hasFailed ? "cancelled" : found.status;
     settleChild(run, { key, status, end }, changes);
   }
@@ -121,7 +131,7 @@ function restartChild(
   awaitChild(run, { key, child: { ...child, runNumber } }, changes);
 }
 
-/** Frees the workflow id of an ended child for its next run, and returns the head to start that with. */
+/** Prepares the next run of an ended child's workflow id. Returns the head (the row that names an id's newest run) to start it from. */
 function headForNext(
   run: MachineRun,
   { key, child }: ChildAdopt,
@@ -130,18 +140,24 @@ function headForNext(
   const origin = originOf(run, changes);
   if (origin !== undefined) dropClosing(origin, key, changes);
   const head = readHead(changes, child.workflowId);
-  // The fork's handle has the number of the former run. It follows this chain to the new one.
+  // The fork's handle on the child has the number of the former run. Recording the runs as one continue-as-new chain lets calls through
+  // that handle reach the new run.
   const chainFrom = Math.min(child.runNumber, head.chainFrom ?? Infinity, head.runNumber + 1);
   return { ...head, chainFrom };
 }
 
-/** Drops the close policy of a former parent if it has not been carried out yet: it would end the fork's child. */
+/**
+ * Removes the Cancel or Terminate that an ended parent has left in the outbox for a child. Delivered later, it would end the adopted child.
+ */
 function dropClosing(parent: RunName, key: string, changes: BatchChanges): void {
   const row = outboxKey(parent, key);
   if (changes.get(row) !== undefined) changes.removeReadable(row);
 }
 
-/** The last run of the child; undefined if it is no longer stored. Its id and number may have been reused since. */
+/**
+ * Returns the last run of the child; undefined if it has been deleted. After a deletion an unrelated run can have the same workflow id and
+ * number, so the run's start must name as its parent this operation, in the fork's workflow id or in a run that the fork descends from.
+ */
 function findChild(
   run: MachineRun,
   { key, child }: ChildAdopt,
@@ -160,7 +176,10 @@ function findChild(
   return isOfAncestor ? found : undefined;
 }
 
-/** The newest run of a child's workflow id, if it is a fork of the child that is no longer stored. */
+/**
+ * For a child that has been deleted, returns the newest run of its workflow id if that is a fork of the child, so that its work is not
+ * repeated.
+ */
 function findRemainingFork(
   run: MachineRun,
   { key, child }: ChildAdopt,
@@ -177,7 +196,10 @@ function findRemainingFork(
   return [...sources, ...origin.inherited.linkedIds].some(isParent) ? newest : undefined;
 }
 
-/** Follows a child that did not complete to its newest fork with the same workflow id, and to what that has continued as. */
+/**
+ * An operator may have repaired a child that did not complete by forking it under its workflow id. Returns the newest such fork, or the run
+ * that it has continued as, so that the parent gets the repaired outcome. Otherwise returns the child itself.
+ */
 function repairOf(
   child: RunView | undefined,
   run: MachineRun,

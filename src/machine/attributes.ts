@@ -1,7 +1,8 @@
 /**
- * Attributes of runs, and the index keys for finding runs by them. They outlive the run's end and are deleted with its record.
+ * Attributes are the named values by which runs are searched. A run has one row with all of its attributes, and the index `attribute/`
+ * leads from a value to its runs. Both outlive the run's end and are deleted with its record.
  *
- * Invariant: `attribute/` has exactly one key for each value in a run's row, and no other keys.
+ * Invariant: the index has exactly one key for each value in a run's row, and no other keys.
  */
 
 import type { AttributesSet, RunStart } from "../model/commands/command.ts";
@@ -20,16 +21,17 @@ import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { appendEvent, type Entry, putRunRecord } from "./run-events.ts";
 
-/** The fields of a run that attributes need. */
 type AttributedRun = RunName & { readonly startedAt: number; readonly flags: number };
 
-/** Returns the attributes of a run, including hidden ones. */
+/**
+ * Returns all stored attributes of a run, also those that the engine sets for its own use. The flag saves the read for a run that has none.
+ */
 export function attributesOf(source: RowSource, run: AttributedRun): readonly Attribute[] {
   if ((run.flags & RUN_FLAGS.hasAttributes) === 0) return [];
   return readValue(source, attributesKey(run), decodeAttributes) ?? [];
 }
 
-/** Sets the attributes of a new run. The caller writes the run record afterwards. */
+/** Sets the attributes of a new run. The caller must write the run record afterwards, which stores the flag `hasAttributes`. */
 export function assignAttributes(
   run: MachineRun,
   attributes: readonly Attribute[],
@@ -53,7 +55,9 @@ export function setAttributes(
   return APPLIED;
 }
 
-/** Changes the attributes of a run. If it had none, the caller must write the run record afterwards. */
+/**
+ * Changes the attributes of a run. If it had none, the caller must write the run record afterwards, which stores the flag `hasAttributes`.
+ */
 export function changeAttributes(
   run: MachineRun,
   { attributes, removed }: Pick<AttributesSet, "attributes" | "removed">,
@@ -66,7 +70,7 @@ export function changeAttributes(
   run.setFlag("hasAttributes");
 }
 
-/** Replaces the attributes of a run whose function has not been called. */
+/** Replaces all attributes of a waiting run when a debounced start replaces its input, because the attributes describe that input. */
 export function replaceAttributes(
   run: MachineRun,
   { searchable = [] }: RunStart,

@@ -1,8 +1,8 @@
 /**
  * Collects the state changes, effects and results of one batch while its commands are applied. Also has the constant results and KnownIds.
  *
- * A command sees the changes of earlier commands in its batch: rows that a later command may read are indexed by key until the batch is
- * done. Rows that apply never reads (history, timers, indexes) are only listed.
+ * A command must see the changes of earlier commands in its batch, which are not in the state yet. So rows that a later command may read
+ * are indexed by key until the batch is done. Other rows, such as timers and indexes, are only appended to a list, which is cheaper.
  */
 import type { MalformedBytesError } from "../errors/index.ts";
 import type { RowTail } from "../model/state/row-tail.ts";
@@ -20,9 +20,11 @@ export interface AppliedBatch {
   readonly index: number;
   /** Machine time after the batch, in ms. */
   readonly machineTime: number;
-  /** To be saved with `index` as applied index. */
+  /**
+   * The changed rows. They must be saved atomically with `index` as the applied index, so that a restart applies no batch to them twice.
+   */
   readonly changes: AppliedChanges;
-  /** In the order in which they occurred. */
+  /** Notifications for the engine, in the order in which they occurred. */
   readonly effects: readonly Effect[];
   /** One for each command of the batch, in its order. */
   readonly results: readonly CommandResult[];
@@ -34,9 +36,9 @@ export class BatchChanges implements RunSource {
   readonly machineTime: number;
   /** The machine's active runs, which the commands modify. */
   readonly runs: ActiveRuns;
-  /** Also shared with the machine. */
+  /** The machine's own instance, so that ids added in this batch stay known after it. */
   readonly knownIds: KnownIds;
-  /** Number of retained ended runs. */
+  /** Number of ended runs that are still stored. Commands update it, and the machine stores it after the batch. */
   endedRuns: number;
   readonly effects: Effect[] = [];
   readonly results: CommandResult[] = [];
@@ -57,13 +59,13 @@ export class BatchChanges implements RunSource {
     this.endedRuns = before.endedRuns;
   }
 
-  /** Reads a row, including changes by earlier commands. Only for rows changed with `putReadable` and `removeReadable`. */
+  /** Reads a row. Of this batch's changes it sees only those made with `putReadable` and `removeReadable`. */
   get(key: string): Uint8Array | undefined {
     const changed = this.#readable.get(key);
     return changed === undefined ? this.#state.get(key) : (changed ?? undefined);
   }
 
-  /** Like `get`, for any row. Searches all changes of this batch, so use it only for rare reads. */
+  /** Like `get`, but also sees `put` and `remove`. It searches all changes of this batch, so use it only for rare reads. */
   getAny(key: string): Uint8Array | undefined {
     const at = this.#keys.lastIndexOf(key);
     return at < 0 ? this.#state.get(key) : (this.#values[at] ?? undefined);
@@ -95,12 +97,11 @@ export class BatchChanges implements RunSource {
     this.#values.push(null);
   }
 
-  /** Registers a new tail, so that readers of the state see its rows. */
+  /** Registers a new tail (the history rows of a run that are not on disk yet), so that the overlay can read and save its rows. */
   registerTail(tail: RowTail): void {
     this.#tails.push(tail);
   }
 
-  /** Returns the applied batch. */
   done(index: number): AppliedBatch {
     return {
       index,
@@ -112,7 +113,7 @@ export class BatchChanges implements RunSource {
   }
 }
 
-// Results without data, shared by all commands.
+// Results that carry no data are constants, so that a command allocates none.
 
 /** The command took effect. */
 export const APPLIED: CommandResult = Object.freeze({ type: "applied" });
@@ -129,25 +130,26 @@ export const OTHER_REQUEST: CommandResult = Object.freeze({
 });
 /** The run is paused: no attempt starts and no timer fires. */
 export const PAUSED: CommandResult = Object.freeze({ type: "ignored", reason: "paused" });
-/** The command refers to an event that is not in the history. */
+/** A precondition of the command is not met yet: for example, it names an event that is not in the history, or a run must end first. */
 export const NOT_REACHED: CommandResult = Object.freeze({ type: "ignored", reason: "notReached" });
 
 /**
- * Recognizes most new workflow ids without reading the state: generated ids start with the time (RFC 9562, section 5.7), so a new one
- * sorts after all others.
+ * Recognizes most new workflow ids without reading the state: generated ids start with the time (RFC 9562, section 5.7), so a new one sorts
+ * after all others.
  *
- * Invariant: the state has no row for a workflow id after the last one. Deleting rows does not affect that.
+ * Invariant: the state has no row for a workflow id that sorts after `#last`. That stays true when rows are deleted, so `#last` never
+ * falls.
  */
 export class KnownIds {
-  /** Greatest id in UTF-8 byte order; null until the host has restored it. */
+  /** Greatest workflow id in UTF-8 byte order. Null until `restore` is called; no id counts as new until then. */
   #last: string | null = null;
 
-  /** Sets the greatest id that the host found in the state; empty if there is none. */
+  /** Sets the greatest workflow id that loading found in the state; empty if there is none. */
   restore(last: string): void {
     this.#last = last;
   }
 
-  /** Called when rows are written for an id. */
+  /** Must be called when the first rows of an id are written. Otherwise `isNew` would make readers skip those rows. */
   add(workflowId: string): void {
     if (this.#last !== null && this.isNew(workflowId)) this.#last = workflowId;
   }

@@ -2,8 +2,10 @@
  * Child runs: runs whose end an operation of another run waits for.
  *
  * The parent has a row for each open child, and the child has a row that names its parent. A child's end and its parent's ChildEnded are
- * applied in one log entry, so no later notification is needed. Closing the children of an ended parent is unbounded work, so it goes
- * through the outbox.
+ * applied in one log entry, so a crash cannot separate them.
+ *
+ * When a parent ends, its children are *closed*: cancelled or terminated, as their policy says. They may have children too, so this is
+ * unbounded work. The calls are therefore stored in the *outbox*, and the leader applies them a few at a time with Deliver commands.
  */
 
 import type { RunStatusName } from "../model/base/names.ts";
@@ -32,7 +34,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { awaitChild, removePending } from "./operations.ts";
 import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 
-/** Records the parent of a run. The caller writes the run record afterwards. */
+/** Records the parent of a run. The caller must write the run record afterwards, which stores the flag `hasParent`. */
 export function linkToParent(run: MachineRun, parent: ParentRef, changes: BatchChanges): void {
   run.setFlag("hasParent");
   changes.putReadable(parentKey(run), encodeParent(parent));
@@ -43,7 +45,7 @@ export function parentOf(run: RunName, changes: BatchChanges): ParentRef | undef
   return readValue(changes, parentKey(run), decodeParent);
 }
 
-/** Makes an active run, which has a parent, the child of an operation of another run. */
+/** Makes an active run the child of another parent than its start names: a fork of that parent, or the run that it has continued as. */
 export function moveChild(
   child: MachineRun,
   { parent, key, policy }: { parent: MachineRun; key: string; policy: ChildRecord["policy"] },
@@ -57,10 +59,13 @@ export function moveChild(
   awaitChild(parent, { key, child: record }, changes);
 }
 
-/** Key in the link from the fork of a scheduled run to its schedule, which has no operation for it. */
+/**
+ * Stands for the operation key in the parent row of a scheduled run's fork. The schedule did not start the fork, so it has no such
+ * operation.
+ */
 const SCHEDULED_FORK_KEY = "$fork";
 
-/** Makes a schedule count the fork of one of its runs until that ends. */
+/** Signals a schedule that one of its runs was forked, and again when the fork ends, so that it counts the fork among its running runs. */
 export function linkToSchedule(fork: MachineRun, schedule: ParentRef, changes: BatchChanges): void {
   linkToParent(fork, { ...schedule, key: SCHEDULED_FORK_KEY }, changes);
   fork.setFlag("changedParent");
@@ -68,7 +73,7 @@ export function linkToSchedule(fork: MachineRun, schedule: ParentRef, changes: B
   notifySchedule(schedule, { workflowId: fork.workflowId, isRunning: true }, changes);
 }
 
-/** Signals the newest run of a schedule, which may have continued as new. */
+/** Signals a schedule. It is found by workflow id alone, because it may have continued as new since it started the run. */
 function notifySchedule(
   { workflowId, runId: requestId }: ParentRef,
   fork: { workflowId: string; isRunning: boolean },
@@ -91,7 +96,7 @@ export function inheritChildren(
     if (child?.policy.keepOnContinueAsNew !== true) continue;
     const active = changes.runs.get(child.workflowId);
     if (active?.is("hasParent") !== true) continue;
-    // The next run's function counts its own children from 0 again.
+    // The next run's function numbers its own children from 0 again, so the child's old key could collide with one of theirs.
     const key = INHERITED_CHILD_PREFIX + child.workflowId;
     moveChild(active, { parent: to, key, policy: child.policy }, changes);
   }
@@ -120,7 +125,10 @@ export function notifyParent(
   settleChild(parent, { key: link.key, status, end }, changes);
 }
 
-/** Ends the operation of a child. An inherited child adds no event: the function of its parent has no handle on it. */
+/**
+ * Ends the parent's operation for a child. A child inherited through continue-as-new adds no event, because the function of this run did
+ * not start it and cannot await it.
+ */
 export function settleChild(
   parent: MachineRun,
   ending: Pick<ChildEnded, "key" | "status" | "end">,
@@ -146,7 +154,10 @@ export function leaveChildren(run: MachineRun, status: RunStatusName, changes: B
   if (isAny) changes.effects.push({ type: "outboxGrew" });
 }
 
-/** The parent's run id serves as the request id: a workflow id has one child of a parent at a time. */
+/**
+ * Builds the call that closes a child. The parent's run id is unique enough as the request id, because request ids are stored per workflow
+ * id, and a parent has at most one open child with a given workflow id.
+ */
 function closingCall(
   parent: MachineRun,
   { workflowId, runNumber, policy }: ChildRecord,
@@ -156,7 +167,7 @@ function closingCall(
     workflowId,
     runNumber,
     requestId: parent.runId,
-    // Also applies if the child has continued as new.
+    // If the child has continued as new, the call must reach its newest run.
     follow: true,
     reason: `its parent ${parent.workflowId} has ended`,
   };
@@ -167,7 +178,10 @@ export function cancelledWith(parentId: string): string {
   return `cancelled with ${parentId}`;
 }
 
-/** True for the reasons with which the end of a parent, or its cancellation, ends a child. */
+/**
+ * True if the reason of a Cancel or Terminate is one of the two texts above, so that the parent ended the child and not an operator. A fork
+ * restarts only such children. The texts are stored in histories, so they must not change.
+ */
 export function isReasonOfParent(reason: string): boolean {
   return /^(?:its parent .+ has ended|cancelled with .+)$/su.test(reason);
 }

@@ -3,6 +3,9 @@
  *
  * Effects notify the engine of state changes and carry no decisions. A node that misses them (at startup, or by installing a snapshot)
  * reads the state instead.
+ *
+ * A step's attempt is *interrupted* if its leader died or was deposed before the attempt ended. A *parked* step has run out of attempts and
+ * waits for an operator.
  */
 
 import type { HistorySize } from "../model/base/limits.ts";
@@ -24,15 +27,18 @@ export interface StepProgress {
   readonly startedAttempt: number;
   /** Number of consecutive attempts that were interrupted. */
   readonly interruptions: number;
-  /** True if the state has heartbeat details. */
+  /** True if the step's row has the details of a heartbeat. The details themselves are not in memory. */
   readonly hasHeartbeat: boolean;
   /** Replica that runs the attempt; 0 if unknown. */
   readonly replicaId: number;
-  /** Number of the failed attempts that do not count; absent if there is none. */
+  /** Number of failed attempts that do not count towards the step's maximum, such as one that a closing node gave up; absent for none. */
   readonly uncounted?: number | undefined;
   /** True while the step is parked; absent otherwise. */
   readonly isParked?: true | undefined;
-  /** True once the step has been parked with an unknown outcome, also after a retry; absent otherwise. */
+  /**
+   * True once the step was parked after an attempt that may have taken effect, such as a timeout. A retry cannot disprove that, so it
+   * stays.
+   */
   readonly isInDoubt?: true | undefined;
 }
 
@@ -43,13 +49,13 @@ export interface PendingOperation {
   readonly deadline: number | null;
   /** Failed attempts so far for a step's retry delay, 0 for a timer. */
   readonly attempt: number;
-  /** Null for a timer, and for a step for which only failed attempts are recorded. */
+  /** Null if all its fields would be empty, as for a timer or for a step that has only failed attempts. */
   readonly progress: StepProgress | null;
   /** The child that the operation waits for. Absent otherwise, so that a timer uses no memory for it. */
   readonly child?: ChildRecord | undefined;
-  /** The queue entry of a run that is waiting or admitted; absent otherwise. */
+  /** The run's queue, key and priority, on the operation with which it waits in a queue or occupies a slot there; absent on all others. */
   readonly place?: QueueEntry | undefined;
-  /** While the run waits to start, later starts with this key join it; absent otherwise. */
+  /** On the operation with which a run waits to start: a later start with this key replaces the run's input instead of creating a run. */
   readonly debounceKey?: string | undefined;
 }
 
@@ -62,7 +68,10 @@ export interface ActiveRun extends HistorySize {
   readonly workflowVersion: number;
   /** Machine time in ms. */
   readonly startedAt: number;
-  /** Machine time at which its wait to start ended; undefined while it waits, and if it ended before the state was loaded. */
+  /**
+   * Machine time at which the run's start delay, debounce or wait in a queue ended. Undefined while the run waits. It is not stored, so it
+   * is also undefined if the wait ended before this node loaded the state.
+   */
   readonly executingSince?: number | undefined;
   /** Seq of its newest history event. */
   readonly lastSeq: number;
@@ -70,15 +79,16 @@ export interface ActiveRun extends HistorySize {
   readonly cancelRequested: boolean;
   /** Bits of RUN_FLAGS. */
   readonly flags: number;
-  /** Last seq it had consumed when the leader suspended it; null if it was never suspended, or an attempt has started since. */
+  /**
+   * Last seq that the run had consumed when it was suspended; it need not be loaded until it has a later event. Null if it was never
+   * suspended, or if an attempt has started since, which the next leader must load the run to recover.
+   */
   readonly suspendedThrough: number | null;
   /** Seq of the Pause after which it consumes no events; null if it is not paused. */
   readonly pauseSeq: number | null;
   /** Retention after its end, in ms; null to use the leader's options. */
   readonly retentionMs: number | null;
-  /** Returns true if the flag is set. */
   is(flag: RunFlag): boolean;
-  /** Returns the pending operation with this key. */
   pending(key: string): PendingOperation | undefined;
   /** Returns its pending operations, in no particular order. */
   pendingOperations(): Iterable<PendingOperation>;
@@ -116,7 +126,7 @@ export interface TimerRemovedEffect {
   readonly key: string;
 }
 
-/** The start of an attempt is recorded, so its closure may be called. */
+/** The start of an attempt is committed. A step that must record its start first, such as an at-most-once step, may now be called. */
 export interface AttemptStartedEffect {
   readonly type: "attemptStarted";
   readonly run: ActiveRun;
@@ -132,11 +142,11 @@ export interface HeartbeatEffect {
   readonly run: ActiveRun;
   readonly key: string;
   readonly attempt: number;
-  /** Encoded as a payload. */
+  /** The value that the step passed with its heartbeat, encoded as a payload. */
   readonly details: Uint8Array;
 }
 
-/** Parts were appended to streams of a run. */
+/** The named streams of a run have new chunks or resets, so readers that wait for them can continue. */
 export interface StreamsGrewEffect {
   readonly type: "streamsGrew";
   readonly run: ActiveRun;
@@ -150,7 +160,10 @@ export interface CancelRequestedEffect {
   readonly reason: string;
 }
 
-/** The leader suspended a run. It need not be loaded until there is an event after `seq`. */
+/**
+ * The leader suspended a run, which need not be loaded until it has an event after `seq`. Despite the name, this is unrelated to parked
+ * steps.
+ */
 export interface RunParkedEffect {
   readonly type: "runParked";
   readonly run: ActiveRun;
@@ -165,7 +178,10 @@ export interface RunEndedEffect {
   readonly event: RunEvent;
 }
 
-/** Ended runs were deleted or dismissed, or what they owe has changed. */
+/**
+ * Ended runs were deleted (`retired`), or an operator marked them as needing no attention (`dismissed`), or the work that they have left
+ * undone has changed (`debtChanged`, see owed.ts).
+ */
 export interface RetiredEffect {
   readonly type: "retired" | "dismissed" | "debtChanged";
   readonly runs: readonly RunName[];
@@ -190,21 +206,21 @@ export interface MembersChangedEffect {
   readonly members: Members;
 }
 
-/** Ended runs added calls for other runs to the outbox. */
+/** An ended run has stored calls in the outbox, to end its children or start its `onFailure` workflow. The leader must deliver them. */
 export interface OutboxGrewEffect {
   readonly type: "outboxGrew";
 }
 
-/** A queue was paused or resumed, or its limits changed. */
+/** A queue was paused or resumed, its limits changed, or starts of steps were counted against its rate limit. */
 export interface QueueChangedEffect {
   readonly type: "queueChanged";
   readonly name: string;
 }
 
-/** The hold of a restored cluster has ended. */
+/** An operator has released a held cluster, so the leader may dispatch work again. */
 export interface ReleasedEffect {
   readonly type: "released";
-  /** The hold's `backupTime`. */
+  /** Machine time of the restored or copied state, in ms. */
   readonly heldSince: number;
 }
 
@@ -218,18 +234,19 @@ export type Effect =
   | ReleasedEffect;
 
 /**
- * Result of a RunStart.
+ * Result of a RunStart or a RunFork. Besides the outcomes of the start policy, there are:
  *
- * A start with a message, a debounce or `awaitsEnd` has two more outcomes. `closing`: the run is about to end, and the start may be retried.
- * `historyLimit`: the signal would have made the run's history too large. A fork can also be `notFound`: its source run is no longer
- * retained. Or it is `stale`: a run that its plan depends on has changed, and the caller plans it again with the same request id.
+ * - `closing`: the existing run is about to end and would lose the start's message or input. The caller may retry after that end.
+ * - `historyLimit`: the start's message or debounced input would have made the existing run's history too large.
+ * - `notFound`: the run to fork is no longer stored.
+ * - `stale`: a run that the fork's plan depends on has changed. The caller plans again, with the same request id.
  */
 export interface StartResult {
   readonly type: "start";
   readonly outcome: StartOutcome | "closing" | "historyLimit" | "notFound" | "stale";
   /** The run that was started or found. */
   readonly runNumber: number;
-  /** Workflow id of that run, if it was found by its debounce key. */
+  /** Set if the start found a waiting run by its debounce key, because that run may have another workflow id than the start asked for. */
   readonly workflowId?: string | undefined;
   /** Name and version of the run that was found, for error messages. */
   readonly existing: { readonly workflowName: string; readonly workflowVersion: number } | null;
@@ -264,7 +281,9 @@ export type IgnoredReason =
   | "repeated"
   /** The request id belongs to a call of another kind. */
   | "otherRequest"
-  /** The command refers to an event that is not in the history. */
+  /**
+   * A precondition of the command is not met yet: for example, it names an event that is not in the history, or a run must end first.
+   */
   | "notReached"
   /** The run is paused: no attempt starts and no timer fires. */
   | "paused";
@@ -312,7 +331,7 @@ export interface OperationState {
   readonly deadline: number | null;
   /** Failed attempts so far. */
   readonly attempt: number;
-  /** Number of those that do not count. @defaultValue 0 */
+  /** Number of the failed attempts that do not count towards the step's maximum. @defaultValue 0 */
   readonly uncounted?: number | undefined;
   /** Set while the step is parked. */
   readonly parking?: Parking | undefined;

@@ -1,9 +1,11 @@
 /**
- * Starts the `onFailure` workflow of a run that has failed, timed out or been terminated.
+ * Starts the *handler* of a run that has failed, timed out or been terminated: the workflow that its option `onFailure` names.
  *
- * Invariant: it starts exactly once, unless an operator drops it in a hold. The entry that ends the run writes the start to the outbox, and
- * the entry that applies the start removes it. All members must build the same bytes, so the input
- * is plain JSON, and its texts never change.
+ * Invariant: the handler starts exactly once, unless an operator drops it while the cluster is held. The log entry that ends the run writes
+ * the start to the outbox (stored calls that the leader delivers later), and the entry that applies the start removes it from there.
+ *
+ * Apply builds the handler's input, so nodes of all releases must build the same bytes. The input is therefore plain JSON, and the texts in
+ * this file must never change.
  */
 
 import { LEVELS } from "../model/base/levels.ts";
@@ -19,16 +21,18 @@ import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { activeStart, lastStart } from "./run-events.ts";
 
-/** The replay rules that every member with handlers has. */
+/** Minimum replay rules of a handler's run. They came in the same release as `onFailure`, so every node that gets here supports them. */
 const HANDLER_RULES = rulesAt(LEVELS.markedPayloads);
 const HANDLED_ENDS: ReadonlySet<string> = new Set(["failed", "timedOut", "terminated"]);
 
-/** True if a run that ends with this status and command starts its handler. */
+/** True if this end of a run starts its handler. Terminating a blocked fork only to replace it with another (`isReplaced`) does not. */
 export function startsHandler(status: RunStatusName, command: Command): boolean {
   return HANDLED_ENDS.has(status) && !("isReplaced" in command && command.isReplaced === true);
 }
 
-/** Called when a run with the flag `hasFailureHandler` ends, before its history is packed. */
+/**
+ * Writes the start of an ending run's handler to the outbox. It reads single events, so it must precede packing the history into one row.
+ */
 export function enqueueFailureHandler(
   run: MachineRun,
   { status, command }: { readonly status: RunStatusName; readonly command: Command },
@@ -62,7 +66,10 @@ export function enqueueFailureHandler(
   changes.effects.push({ type: "outboxGrew" });
 }
 
-/** Returns the run id of a run's handler, and the reverse. The two must not share idempotency keys, which follow from their ids. */
+/**
+ * Derives the run id of a handler from that of its failed run, and the reverse. Apply cannot draw a random id, and with the same id the
+ * steps of the two runs would share idempotency keys.
+ */
 export function pairedRunId(runId: Uint8Array): Uint8Array {
   return Uint8Array.from(runId, (byte) => byte ^ 0xff);
 }
@@ -83,14 +90,14 @@ export function dropHandler(run: EndedRun, changes: BatchChanges): void {
   if (isHandlerDue(run, changes)) changes.removeReadable(handlerKey(run));
 }
 
-/** Returns the workflow id of a run's handler. It has the run's id, because its number is used again after a deletion. */
+/** Returns the workflow id of a run's handler. It contains the run id, not the run number, because numbers are reused after a deletion. */
 export function handlerId({ workflowId, runId }: Pick<MachineRun, "workflowId" | "runId">): string {
   const hex = Buffer.from(runId).toString("hex");
   const id = `on-failure:${workflowId}:${hex}`;
   return utf8Size(id) <= NAME_BYTES_MAX ? id : `on-failure:${hex}`;
 }
 
-/** Returns the error for the command that has ended a run. */
+/** Builds the `error` of the handler's input from the command that ended the run. */
 function describeEnd(command: Command): object {
   if (command.type === "RunFail") return plainError(command.failure);
   const [name, code, message] =

@@ -1,10 +1,19 @@
 /**
- * Forks: a new run starts with events copied from another run. Operations settled in those events do not run again; everything after them
- * is the fork's own.
+ * Applies RunFork. A fork is a new run whose history starts with events copied from another run, its *source*. Operations that those events
+ * settle do not run again. The called node plans the fork (workflow/calls/fork-plan.ts), and apply builds its history:
  *
- * The copied events are unchanged, including their times, so that replay reaches the same point. A Resume follows them: it ends a pause,
- * and attempts and timeouts of pending operations count from there. Then come the messages that the source run received later, and the
- * outcomes that the fork keeps (workflow/calls/fork-plan.ts). A queued fork stops after the copied events until it is admitted.
+ * 1. The fork's own RunStart.
+ * 2. The *copied* events, up to the fork point. They keep their times, so that replay reaches the same point.
+ * 3. A Resume, if any were copied. It ends a copied pause, and attempts and timeouts of pending operations count from there.
+ * 4. The *kept* events: messages and outcomes from after the fork point that the plan has chosen, so that they are not lost or repeated.
+ *
+ * A queued fork stops after the copied events until it is admitted.
+ *
+ * The fork also takes over the request ids of its messages, which deduplicate repeats, and its share of what the source *owes*: failed
+ * compensations, steps given up with an unknown outcome, and unhandled messages (owed.ts). A request id is *freed* if its run ended without
+ * handling the message, so that the sender can send it again (unhandled.ts).
+ *
+ * A RunFork of an earlier release has no `forkedFrom.inherited`, and must still be applied as that release applied it.
  */
 
 import { isChildKey, scopeOfKey } from "../model/base/operation-key.ts";
@@ -40,7 +49,10 @@ import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
 import { startRun } from "./starts.ts";
 
-/** Starts a fork. A repeated request gets its first outcome, unless its plan was stale. */
+/**
+ * Starts a fork. A repeated request gets its first outcome, except after `stale`: the caller then sends a new plan under the same request
+ * id.
+ */
 export function applyFork(command: RunFork, changes: BatchChanges): CommandResult {
   const { start } = command;
   const first = requestResult(start, changes);
@@ -66,6 +78,8 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   }
   if (forkedFrom.inherited?.isFirst === true && source.forkedTo?.workflowId === workflowId)
     return startResult({ outcome: "alreadyRunning", runNumber: source.forkedTo.runNumber }, null);
+  // The plan depends on related runs, such as the source's parent and children. If one of their workflow ids has another newest run than
+  // the planner saw, the fork could repeat that run's work, so the caller must plan again.
   const hasChanged = (read: RunName): boolean =>
     (findRun(changes, read.workflowId, null)?.runNumber ?? 0) !== read.runNumber;
   if (command.relatives?.some(hasChanged))
@@ -78,7 +92,7 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   return startResult({ outcome: "started", runNumber: run.runNumber }, newest ?? null);
 }
 
-/** Creates a fork of `source`. `newest` and `head` are those of the fork's workflow id, which has no active run. */
+/** Creates a fork of `source`. The fork's workflow id must have no active run; `newest` is its last run, and `head` numbers its runs. */
 export function startFork(
   command: RunFork,
   { source, newest, head }: { source: RunView; newest: RunView | undefined; head: WorkflowHead },
@@ -86,7 +100,8 @@ export function startFork(
 ): MachineRun {
   supersede(newest, changes);
   const { run, owed, leftParked } = new Fork(command, source, changes).createRun(head);
-  // A copy under another id does not take the ids of the messages, so their senders may still repeat them.
+  // Request ids are stored per workflow id, so a fork under another one cannot take them over. The senders may still repeat the source's
+  // unhandled messages, and the source therefore continues to owe all of them.
   const unhandled =
     run.workflowId === source.workflowId ? droppedOf(source, command) : source.unhandled;
   if (owed.length === 0) {
@@ -100,7 +115,7 @@ export function startFork(
   return run;
 }
 
-/** Returns the messages that a run owes and its fork does not get, as in a rerun. */
+/** Returns the seqs of the source's unhandled messages that the fork neither copies nor keeps. No run handles them, so they stay owed. */
 function droppedOf({ unhandled }: RunView, { start, kept }: RunFork): number[] | undefined {
   if (!rulesOf(start.rules).recordsDueVerdicts) return undefined;
   const dropped = unhandled?.filter(
@@ -111,7 +126,7 @@ function droppedOf({ unhandled }: RunView, { start, kept }: RunFork): number[] |
   return dropped?.length ? dropped : undefined;
 }
 
-/** True if all events to copy exist. The last event of an ended run cannot be copied. */
+/** True if `source` is the run that the plan read and still has all events to copy. The event that ended it is never copied. */
 export function isWhole(source: RunView, { start }: RunFork): boolean {
   const { runId, copiedThrough } = start.forkedFrom;
   const events = source.endSeq ?? source.historyLength;
@@ -134,7 +149,7 @@ function noteFork(
   } else changes.putReadable(runKey(source), encodeRunRecord({ ...source, forkedTo: to }));
 }
 
-/** Applies one fork. */
+/** Builds the history and the pending operations of one fork. */
 class Fork {
   readonly #command: RunFork;
   readonly #source: RunView;
@@ -148,7 +163,7 @@ class Fork {
     this.#recordOf = recordsOf(source, changes);
   }
 
-  /** Creates the run. `head` is the previous head of its workflow id. `owed` and `leftParked` are the debts that stay with the source. */
+  /** Creates the run that follows `head` in its workflow id. The returned `owed` and `leftParked` are what the source continues to owe. */
   createRun(head: WorkflowHead): { run: MachineRun; owed: string[] } & Pick<RunView, "leftParked"> {
     const changes = this.#changes;
     const { start, place, openChildren = [] } = this.#command;
@@ -185,8 +200,11 @@ class Fork {
   }
 
   /**
-   * Gives the fork the source's parked steps, and returns those in scopes that get new idempotency keys. A result under a new key says
-   * nothing about the old attempts. A single step gets a new key only if all its attempts were refused. A saga is open again in the fork.
+   * Divides the steps and sagas that the source gave up although they may have taken effect. Returns those that stay with the source.
+   *
+   * The fork takes a step that it runs under the same idempotency key, because its result then settles the old attempts too. If the step's
+   * scope gets new keys, a result says nothing about them, so the step stays. Checking scopes is enough: the plan gives a single step a new
+   * key only if all its attempts were refused. A saga (a key that ends in "/") is marked as open again in the fork.
    */
   #takeOverParked(run: MachineRun): string[] | undefined {
     const { leftParked = [] } = this.#source;
@@ -213,8 +231,10 @@ class Fork {
   }
 
   /**
-   * Returns the events that follow the Resume. The answers of dropped updates come first, the
-   * newest update first, so that stopping one handler does not start the next.
+   * Returns the kept events, which follow the Resume.
+   *
+   * If the source's cancellation ended an update, its caller already has the answer. The plan keeps that answer, which stops the update's
+   * handler in the fork. Such answers come first, the newest update first: otherwise stopping one handler would start the next in line.
    */
   #kept(copied: readonly Entry[]): Entry[] {
     const { start, kept } = this.#command;
@@ -239,7 +259,10 @@ class Fork {
     return [...dropped.toReversed(), ...events];
   }
 
-  /** Builds the first event with the time and size of the original, because the function may have branched on them. */
+  /**
+   * Builds the fork's RunStart with the time and size of the source's. The function can read the time and its history's size, so other
+   * values could lead its replay down another path.
+   */
   #start(): Entry<RunFork["start"]> {
     const { start } = this.#command;
     if (start.forkedFrom.copiedThrough === 0) return entryOf(start, this.#changes.machineTime);
@@ -247,7 +270,10 @@ class Fork {
     return { ...entryOf(start, machineTime), commandBytes: historyBytes };
   }
 
-  /** Rebuilds the state derived from an event. `waiting` gets the failed attempts of the steps that are not settled. */
+  /**
+   * Repeats the state changes that an event made in the source, because copying it only adds it to the history. `waiting` collects the
+   * failed attempts of steps that have no outcome, which the fork retries.
+   */
   #derive(run: MachineRun, { command }: Entry, waiting: Map<string, StepAttemptFailed[]>): void {
     const changes = this.#changes;
     if (command.type === "Cancel") run.cancelled();
@@ -262,7 +288,7 @@ class Fork {
     }
   }
 
-  /** Builds the Resume, which is derived from the fork and not in the log. */
+  /** Builds the Resume that follows the copied events. No client has sent it, so it borrows the fork's request id. */
   #resume({ workflowId, runNumber }: RunName): Entry<Resume> {
     const { start } = this.#command;
     const { requestId, forkedFrom } = start;
@@ -271,7 +297,10 @@ class Fork {
     return entryOf(resume, this.#changes.machineTime);
   }
 
-  /** Takes over a message: its request id is retained for as long as this run is. */
+  /**
+   * Ties the request id of a copied or kept message to the fork, so that a repeat is still recognized after the source is deleted. Returns
+   * the event to record, which for an update may have a new id.
+   */
   #takeOver(run: MachineRun, event: Entry): Entry {
     const { command } = event;
     const changes = this.#changes;
@@ -289,7 +318,8 @@ class Fork {
     const known = readValue(changes, key, decodeRequestRecord);
     if (command.type === "Signal") {
       if (!isSameId) return event;
-      // A failed run has freed the ids of the signals that it never handled.
+      // If the source never handled this signal, its id was freed. The fork will handle it, so it takes the id again: otherwise the
+      // sender's repeat would be handled a second time.
       const mayHold = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
       if (mayHold && known?.outcome !== "done") hold("signal", command.requestId);
       else moveRequest(command, { from, to: run }, changes);
@@ -300,7 +330,8 @@ class Fork {
       moveRequest(command, { from, to: run }, changes);
       return event;
     }
-    // A result already returned to a caller must not change, so this run's result gets its own id.
+    // The fork handles the update again, but a result that a caller has received must not change. So the fork's copy gets a new id, unless
+    // the id is unknown or was freed, or the fork repairs the update's failure.
     const isFree = known?.outcome !== "done" && (from.flags & RUN_FLAGS.freedIds) !== 0;
     const keepsId = known === undefined || (isSameId && (isFree || this.#repairs(known)));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
@@ -311,7 +342,10 @@ class Fork {
     return entryOf({ ...command, requestId }, sentAt);
   }
 
-  /** Retains the id of an answered update with this run, which outlives the source. `answerSeq` is that of its copy of the answer. */
+  /**
+   * Retains the id of an update that the source has answered for as long as the fork is stored. Otherwise a repeat after the source's
+   * deletion would run the update again. `answerSeq` is the seq of the fork's copy of the answer, if it has one.
+   */
   #inheritId(run: MachineRun, requestId: Uint8Array, answerSeq?: number): void {
     const changes = this.#changes;
     const { workflowId, runNumber } = run;
@@ -321,7 +355,8 @@ class Fork {
     const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
     if (known?.kind !== "update" || known.outcome !== "done") return;
     const isCopy = answerSeq !== undefined && known.runNumber === from.runNumber;
-    // The id was free after this answer, and the source has accepted it again.
+    // The id may belong to a later update than this answer: 1. the source refused an update, which freed its id; 2. the sender repeated it,
+    // and the source accepted it. The request must then not be pointed at the copy of the refusal.
     const { copiedThrough } = this.#command.start.forkedFrom;
     if (isCopy && answerSeq <= copiedThrough && known.answerSeq !== answerSeq) return;
     const moved = isCopy ? { runNumber, answerSeq, heldBy: undefined } : { heldBy: runNumber };
@@ -329,7 +364,10 @@ class Fork {
     holdRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
   }
 
-  /** True if the update failed in the run that this fork resumes. It may yet take effect. */
+  /**
+   * True if the update failed in the source, and this is the source's first fork, from the default fork point. The update may succeed in
+   * the fork, so its id must lead to the fork's result instead of the old failure.
+   */
   #repairs({ runNumber, answerSeq }: RequestRecord): boolean {
     if (this.#command.start.forkedFrom.inherited?.isFirst !== true) return false;
     if (runNumber !== this.#source.runNumber || answerSeq === undefined) return false;
@@ -338,7 +376,10 @@ class Fork {
   }
 }
 
-/** Returns the updates that have an answer among the events. An id that was freed may occur again, and its answers are in order. */
+/**
+ * Returns the updates that have an answer among the events. A freed id can occur in several updates, which are answered in order, so n
+ * answers with an id belong to the first n updates with that id.
+ */
 function answeredUpdates(events: readonly Entry[]): Set<Entry> {
   const answers = new Map<string, number>();
   const add = (id: Uint8Array, count: number): number => {
@@ -353,7 +394,9 @@ function answeredUpdates(events: readonly Entry[]): Set<Entry> {
   );
 }
 
-/** The events that a fork can receive although they came after the copied ones, and those that a fork with an inheritance can. */
+/**
+ * Types of the events that a fork can keep: `KEPT_BY_HEIRS` if it has `forkedFrom.inherited`, and `KEPT` if an earlier release planned it.
+ */
 const KEPT: ReadonlySet<string> = new Set(["Signal", "Update", "ChildEnded"]);
 const KEPT_BY_HEIRS: ReadonlySet<string> = new Set([
   ...KEPT,
@@ -365,7 +408,7 @@ const KEPT_BY_HEIRS: ReadonlySet<string> = new Set([
   "Cancel",
 ]);
 
-/** Derives a request id that is unique to this run. Applied twice, it returns the original. */
+/** Derives the request id under which a fork handles an answered update again. It is an XOR, so a second call returns the original id. */
 export function mixed(requestId: Uint8Array, runId: Uint8Array): Uint8Array {
   return requestId.map((byte, at) => byte ^ (runId[at] ?? 0));
 }

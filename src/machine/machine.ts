@@ -8,11 +8,15 @@
  * - Apply reads by key only. It removes the rows of an active run's pending operations by the keys in memory.
  * - The seqs of a run are contiguous from 0. Machine time never decreases.
  *
- * A host loads the machine in this order. First `restoreClock`, with the MachineRecord under `machine`. Then `restoreLastId`, with the
- * greatest id of all heads and requests (without it, every new id is looked up in the state). Then, for each row under `status/running/`,
- * `restoreRun` with `loadedRun` of the run record and the last history row. Then, for each row of `allOperations()`, `restoreOperation`
- * with `loadedOperation`. Finally it applies the batches after the applied index. After installing a snapshot, the host creates a new
- * machine and loads it the same way.
+ * During an upgrade, nodes of two releases apply the same log and must write the same rows. So a change to what apply does is switched on
+ * by the log itself: by a new command or field, or by a run's replay rules. The leader proposes those only once all members support them.
+ *
+ * After a restart or a snapshot, `loadState` (workflow/apply/apply-loop.ts) fills a new machine before it applies the next batch:
+ * 1. `restoreClock`, from the row `machine`.
+ * 2. `restoreLastId`. Without it, every new workflow id is looked up in the state.
+ * 3. `restoreRun` for each row under `status/running/`.
+ * 4. `restoreOperation` for each pending operation, which needs its run.
+ * 5. The queues, and the ended runs that need an operator's attention.
  */
 
 import { SCHEDULE_WORKFLOW } from "../model/base/names.ts";
@@ -98,11 +102,11 @@ export class Machine {
   readonly #knownIds = new KnownIds();
   readonly #source: RunSource;
   #machineTime = 0;
-  /** Number of retained ended runs; null until first read from the state. */
+  /** Number of ended runs that are still stored; null until first read from the state. */
   #endedRuns: number | null = null;
-  /** Undefined until first read from the state. */
+  /** Caches the row `hold`: null if the cluster is not held, undefined until the row is first read. */
   #hold: Hold | null | undefined;
-  /** True while a batch is being applied. Stays true if apply threw. */
+  /** True while a batch is being applied. It stays true if apply throws, so that a half-changed machine refuses further batches. */
   #isApplying = false;
 
   /** `state` must reflect all earlier batches, whether or not they are on disk. */
@@ -122,7 +126,10 @@ export class Machine {
     return this.#machineTime;
   }
 
-  /** The index that is told of every run that starts, ends or is deleted. It has no influence on the state. */
+  /**
+   * An optional in-memory index that apply notifies of every run that starts, ends or is deleted. Apply never reads it, so nodes may
+   * differ.
+   */
   get runIndex(): RunIndex | null {
     return this.#runs.index;
   }
@@ -131,7 +138,7 @@ export class Machine {
     this.#runs.index = index;
   }
 
-  /** Number of retained ended runs. */
+  /** Number of ended runs that are still stored, which retention compares with its limit. */
   get endedRuns(): number {
     return (this.#endedRuns ??= this.#readEndedRuns());
   }
@@ -142,7 +149,9 @@ export class Machine {
     return (this.#hold = readValue(this.#state, HOLD_KEY, HOLD_CODEC.decode) ?? null);
   }
 
-  /** The environment of the cluster, if it has one. Reads the state. */
+  /**
+   * The stored option `environment`, if any. A PostgreSQL database that is opened with another one is a copy, and is held. Reads the state.
+   */
   get environment(): string | undefined {
     return readEnvironment(this.#state);
   }
@@ -159,7 +168,7 @@ export class Machine {
     this.#machineTime = machineTime;
   }
 
-  /** Sets the greatest workflow id in the state (in UTF-8 byte order) during loading; empty if there is none. */
+  /** Sets the greatest stored workflow id (in UTF-8 byte order; empty for none) during loading, so that greater ids are known to be new. */
   restoreLastId(workflowId: string): void {
     this.#knownIds.restore(workflowId);
   }
@@ -188,7 +197,9 @@ export class Machine {
     this.#runs.setPending(run, operation);
   }
 
-  /** Sets the number of failed runs that are the newest of their workflow id, during loading. */
+  /**
+   * Sets the number of failed runs that need attention during loading: those that are the newest of their workflow id and not dismissed.
+   */
   restoreFailed(count: number): void {
     this.#runs.troubled.failed = count;
   }
@@ -203,7 +214,7 @@ export class Machine {
     return this.#runs.queues;
   }
 
-  /** Number of ended runs that have got or lost a permanent retention since the load. */
+  /** Counts how often an ended run gained or lost the retention "forever". The leader caches the number of such runs until this changes. */
   get foreverChanges(): number {
     return this.#runs.foreverChanges;
   }
@@ -212,7 +223,7 @@ export class Machine {
     return this.#runs.size;
   }
 
-  /** Returns the active run of a workflow id. The object is live: its `lastSeq` advances. */
+  /** Returns the active run of a workflow id. The object is not a copy: later batches change it. */
   activeRun(workflowId: string): ActiveRun | undefined {
     return this.#runs.get(workflowId);
   }
@@ -238,12 +249,12 @@ export class Machine {
     return readHead(this.#source, workflowId).runNumber === runNumber;
   }
 
-  /** Returns the run that a caller refers to, or undefined. Reads the state. */
+  /** Like `findRun`, but with `follow` it returns the last run that the named one has continued as. Reads the state. */
   targetRun(meant: TargetRun): RunView | undefined {
     return findTargetRun(this.#source, meant);
   }
 
-  /** Returns the newest run that remains of an id whose newest was deleted. Reads the state. */
+  /** If a client has deleted the newest run of a workflow id, returns the newest that is still stored. Reads the state. */
   remainingRun(workflowId: string): RunView | undefined {
     return findRemainingRun(this.#source, workflowId);
   }
@@ -273,7 +284,7 @@ export class Machine {
     return streamedResult(this.#source, this.#runs.get(command.workflowId), command);
   }
 
-  /** Returns an accepted update with the seq of its result, or undefined if it is unknown. Reads the state. */
+  /** Returns the request record of an update that a run has accepted, even if the run ended without handling it. Reads the state. */
   updateRequest({ workflowId, requestId }: RequestRef): RequestRecord | undefined {
     const key = requestKey(workflowId, requestId);
     const found = readValue(this.#state, key, decodeRequestRecord);
@@ -301,7 +312,8 @@ export class Machine {
     const row = { machineTime, command: batch.bytes, historyBytes: 0 };
     const entries = decoded.commands.map((encoded): Entry => {
       row.command = encoded;
-      // The history row is the only copy made. The command is decoded from it, so it keeps no other buffer alive.
+      // Each command is copied once, into the history row that it may become, and decoded from there. Its payloads are views, so decoding
+      // it from the batch would keep the whole batch in memory.
       const record = encodeHistoryRecord(row);
       const command = decodeCommandOf(record, encoded.length, at);
       return { command, record, commandBytes: encoded.length };

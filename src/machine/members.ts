@@ -4,6 +4,8 @@
  *
  * Invariants: a replica id is assigned once. A node id has one replica at a time, that of its highest incarnation. The last member cannot
  * leave. The lowest command level of the members never decreases, so all members support whatever a leader may propose.
+ *
+ * An *incarnation* identifies a node's data directory: a node that returns with an empty directory has a higher one, and is a new replica.
  */
 import type {
   MemberChange,
@@ -60,6 +62,8 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   const options = { ...(labels && { labels }), ...(votersMax && { votersMax }) };
   const fields = { nodeId, incarnation, address, commandLevel, ...options };
   const { founders } = command;
+  // `awaited` lists the founding nodes that do not vote yet, and no call is proposed until it is empty. Only the first batch of the log can
+  // fill it. Later joins only shorten it, so a cluster that is in use never waits again.
   if (founders !== undefined) {
     const isFirstBatch = changes.get(MACHINE_KEY) === undefined;
     const awaited = isFirstBatch ? founders : readMembers(changes).awaited;
@@ -143,14 +147,19 @@ function wasRemoved({ nodeId, incarnation }: MemberJoin, { removed }: Members): 
   return removed.some((member) => member.nodeId === nodeId && member.incarnation >= incarnation);
 }
 
-/** The bootstrap node supplies its own replica id. Others get the next one, never the founder's, even if they are added first. */
+/**
+ * Chooses the replica id of a new member. The node that bootstrapped the group already has one in Raft, and supplies it. Other nodes get
+ * the next free id, but never `FOUNDER_REPLICA_ID`, because their join may be applied before the founder's.
+ */
 function replicaIdFor({ replicaId }: MemberJoin, known: Members): number {
   const isUsed = [...known.members, ...known.removed].some((one) => one.replicaId === replicaId);
   if (replicaId !== 0 && !isUsed) return replicaId;
   return Math.max(known.lastReplicaId, FOUNDER_REPLICA_ID) + 1;
 }
 
-/** Labels are dropped: nothing reads those of a removed member. */
+/**
+ * Adds a member to the bounded list that keeps removed data directories from joining again. Its labels are dropped, as nothing reads them.
+ */
 function remembered(removed: readonly Member[], member: Member): readonly Member[] {
   const { labels: _labels, ...rest } = member;
   return [...removed, rest].slice(-REMOVED_MAX);

@@ -1,8 +1,10 @@
 /**
- * Pending operations in the state machine: timers, step attempts, retry delays and settled promises.
+ * Pending operations in the state machine: timers, step attempts, retry delays, awaited children, queue entries and settled promises.
  *
- * Each has one row under `operation/`, and one under `timer/` while it has a deadline. For a timer the first write wins. For attempts the
- * higher number wins, and a lower or repeated one has no effect.
+ * Each has one row under `operation/`, and one under `timer/` while it has a deadline. A new leader may propose a command again, and an old
+ * attempt may report late. So for a timer the first write wins, and for attempts the higher number wins.
+ *
+ * A *parked* step has run out of attempts. It keeps its row, without a deadline, until an operator decides (parked.ts).
  */
 
 import { isPromiseKey } from "../model/base/operation-key.ts";
@@ -29,7 +31,7 @@ import type { CommandResult } from "./effects.ts";
 import { noteGivenUp } from "./parked.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
 
-/** Added to each timer, because its duration starts at some instant within the current ms of machine time. */
+/** Added to each timer so that it never fires early: machine time is in whole ms, and part of the current ms has already passed. */
 const ROUNDING_MS = 1;
 
 /** Fields of an operation that are stored in its row but not in memory. */
@@ -38,7 +40,10 @@ type StoredDetails = Pick<OperationRecord, "failure" | "lastHeartbeat" | "parkin
 const NO_PROGRESS = { startedAttempt: 0, interruptions: 0, hasHeartbeat: false, replicaId: 0 };
 const NO_DETAILS: StoredDetails = Object.freeze({ failure: null, lastHeartbeat: null });
 
-/** Adds the operation that waits for a child to end. Without `child`, it is a fork's placeholder for a child not adopted yet. */
+/**
+ * Adds the operation that waits for a child to end. A fork passes no `child` at first, because only a replay of its function shows which
+ * run that is (adoption.ts).
+ */
 export function awaitChild(
   run: MachineRun,
   { key, child }: { readonly key: string; readonly child: ChildRecord | undefined },
@@ -48,7 +53,7 @@ export function awaitChild(
   putOperation(run, operation, { details: null, changes });
 }
 
-/** Adds the row of an open saga, unless it has one. */
+/** Records that a saga is open, so that a run that is terminated or times out can report that the saga was not undone (parked.ts). */
 export function markOpenSaga(run: MachineRun, key: string, changes: BatchChanges): void {
   if (run.pending(key) !== undefined) return;
   const operation = { key, deadline: null, attempt: 0, progress: null };
@@ -73,7 +78,7 @@ export function deadlineAfter(machineTime: number, durationMs: number): number {
   return later(machineTime, durationMs + ROUNDING_MS);
 }
 
-/** Sets a timer. The first one with a key wins. */
+/** Sets a timer. A second one with the same key is ignored, so that a repeated proposal does not move the deadline. */
 export function setTimer(
   run: MachineRun,
   { key, due, debounceKey }: Pick<TimerSet & PendingOperation, "key" | "due" | "debounceKey">,
@@ -88,7 +93,10 @@ export function setTimer(
   return APPLIED;
 }
 
-/** Changes the deadline of a pending timer or retry delay, or gives a parked step one. Notifies the leader even if the deadline is the same. */
+/**
+ * Changes the deadline of a pending timer or retry delay, or unparks a step by giving it one. The effect is emitted even for an unchanged
+ * deadline, because the leader may have skipped the timer while the run was paused.
+ */
 export function moveDeadline(
   run: MachineRun,
   operation: PendingOperation,
@@ -103,7 +111,7 @@ export function moveDeadline(
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
 }
 
-/** True when the timer of a key is pending and due. A retry delay ends with the next attempt, not with an event. */
+/** True if a TimerFired may fire the timer of a key. Never true for a retry delay, which the step's next attempt ends instead. */
 export function isTimerDue(run: MachineRun, key: string, machineTime: number): boolean {
   const timer = run.pending(key);
   if (timer === undefined || timer.deadline === null) return false;
@@ -119,12 +127,14 @@ export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges)
   return APPLIED;
 }
 
-/** True for a settled promise. An unsettled promise has a row only while its timeout is pending. */
+/**
+ * True for the row of a settled promise. An unsettled promise has a row only for its timeout, so a row without a deadline means settled.
+ */
 export function isSettledPromise({ key, deadline }: PendingOperation): boolean {
   return deadline === null && isPromiseKey(key);
 }
 
-/** Marks a promise as settled, replacing its timer. The mark stays until the run ends. */
+/** Marks a promise as settled, replacing its timeout. The row stays until the run ends, so that a second settlement is refused. */
 export function keepSettled(run: MachineRun, key: string, changes: BatchChanges): void {
   const before = run.pending(key);
   const settled = { key, deadline: null, attempt: 0, progress: null };
@@ -172,7 +182,9 @@ export function startAttempt(
   return APPLIED;
 }
 
-/** Records where an attempt runs, and its start if that is not recorded yet. */
+/**
+ * Records which node runs an attempt, so that the next leader waits for it instead of starting another. Also records its start, if needed.
+ */
 export function recordAttemptWorker(
   run: MachineRun,
   command: StepPlaced,
@@ -194,8 +206,8 @@ export function recordAttemptWorker(
 }
 
 /**
- * A suspended run is loaded only for its next event or timer. An attempt in progress is neither, so this clears the mark to make the next
- * leader load the run.
+ * Ends a run's suspension when an attempt starts. A suspended run is loaded only for its next event or timer, and the start of an attempt
+ * is neither. So if the leader crashed during the attempt, nothing would make the next one load the run and recover the step.
  */
 function clearSuspension(run: MachineRun, changes: BatchChanges): void {
   if (run.suspendedThrough === null || run.suspendedThrough < run.lastSeq) return;
@@ -233,7 +245,9 @@ export function failAttempt(
   return APPLIED;
 }
 
-/** Schedules an immediate retry of a step whose attempts failed in the source run of this fork. */
+/**
+ * Gives a fork a step whose attempts failed in the run that it was forked from. The step is due at once, and its attempt numbers continue.
+ */
 export function takeOverAttempts(
   run: MachineRun,
   failed: readonly StepAttemptFailed[],
@@ -283,7 +297,7 @@ export function keepHeartbeat(
   return APPLIED;
 }
 
-/** True if the attempt is recorded as failed or a later one as started, or if the step is parked. */
+/** True if a report about this attempt comes too late: the attempt has failed, a later one has started, or the step is parked. */
 function isOver(attempt: number, operation: PendingOperation | undefined): boolean {
   const { startedAttempt = 0, isParked = false } = operation?.progress ?? {};
   return attempt <= (operation?.attempt ?? 0) || attempt < startedAttempt || isParked;

@@ -1,4 +1,7 @@
-/** Applies Deliver: executes the calls that ended runs left in the outbox, and removes their rows. */
+/**
+ * The outbox stores the calls that a run leaves behind when it ends: those that cancel or terminate its children, and the start of its
+ * `onFailure` workflow. The leader proposes them in bounded Deliver commands, so that one end does not cause unbounded work in one entry.
+ */
 import type { Deliver } from "../model/commands/command.ts";
 import { decodeOutbox, outboxKey } from "../model/commands/run-links.ts";
 import { readValue } from "../model/state/state-rows.ts";
@@ -8,7 +11,7 @@ import type { CommandResult } from "./effects.ts";
 import { entryOf } from "./run-events.ts";
 import { applyStart } from "./starts.ts";
 
-/** Executes these rows of the outbox. A missing row is already done. */
+/** Applies the calls in these rows and removes the rows. A missing row is skipped, so a repeated Deliver makes no call twice. */
 export function applyDeliver({ rows }: Deliver, changes: BatchChanges): CommandResult {
   for (const row of rows) {
     const key = outboxKey(row, row.key);

@@ -1,11 +1,13 @@
 /**
- * Owed compensations: a compensation that has failed is owed until it succeeds in a fork, or its run is dismissed or removed. The run
- * record has the keys. Only runs of replay rules 3 record which steps are compensations, so no other run owes any.
+ * A run *owes* the work that it has left undone, and needs an operator's attention for it. Its record lists three kinds of *debt*:
+ * - `owed`: compensations that have failed. Histories before replay rules 3 do not mark compensations, so those runs record no failed ones.
+ * - `leftParked`: steps and sagas that it gave up although they may have taken effect (parked.ts).
+ * - `unhandled`: messages that it accepted but never handled (unhandled.ts).
  *
- * A run also owes the messages that it has not handled (unhandled.ts) and a look at the parked steps that it has given up (parked.ts),
- * until a fork takes them over, or it is dismissed or removed.
+ * An ended run keeps a debt until a fork takes it over, an operator dismisses the run, or the run is deleted.
  *
- * Invariant: an ended run that owes anything is in the index (`owed/` and `TroubledRuns.owing`), unless it counts as an open failure.
+ * Invariant: an ended run with a debt is in the *index* (the rows `owed/`, and `TroubledRuns.owing` in memory), unless it is counted in
+ * `TroubledRuns.failed`, as a failed run is while it is the newest of its workflow id and not dismissed. So no run is reported twice.
  */
 import { pathsAround, scopeOfKey } from "../model/base/operation-key.ts";
 import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../model/commands/call-facts.ts";
@@ -17,7 +19,10 @@ import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { putRunRecord } from "./run-events.ts";
 import type { RunView } from "./run-view.ts";
 
-/** Records the outcome of a compensation, or of an attempt: the run may end before the next one. */
+/**
+ * Adds a compensation to the run's debts when it fails, and removes it when it succeeds. A single failed attempt counts already, because
+ * the run may be ended before the retry.
+ */
 export function noteCompensation(
   run: MachineRun,
   command: Checkpoint | StepAttemptFailed,
@@ -33,14 +38,14 @@ export function noteCompensation(
 
 type Debts = Pick<RunRecord, "owed" | "leftParked" | "unhandled">;
 
-/** Returns what a run owes, a compensation first; null if it owes nothing. */
+/** Returns the one kind of debt under which a run is reported, even if it has several; null if it owes nothing. */
 export function debtOf({ owed, leftParked, unhandled }: Debts): Debt | null {
   if (owed !== undefined) return "compensation";
   if (leftParked !== undefined) return "parked";
   return unhandled === undefined ? null : "messages";
 }
 
-/** The debts by the byte that is their value in the index. That of a compensation is empty. */
+/** The value of a row under `owed/` is one byte, a position in this list, so the order must not change. An empty value stands for 0. */
 export const DEBT_BYTES: readonly Debt[] = ["compensation", "messages", "parked"];
 
 /** Adds an ended run to the index, or removes it. Does nothing if its record owes nothing. */
@@ -62,7 +67,10 @@ export function indexOwing(
   } else if (changes.runs.troubled.owing.delete(key)) changes.remove(owedKey(key));
 }
 
-/** Called before the next run of a workflow id starts. That acknowledges a failure, but not what the run owes. */
+/**
+ * Called before the next run of a workflow id starts. A failed run then no longer counts as failed, but the new run does not pay its debts,
+ * so it moves to the index if it has any.
+ */
 export function supersede(newest: RunView | null | undefined, changes: BatchChanges): void {
   if (!newest || !isOpenFailure(newest)) return;
   changes.runs.troubled.failed -= 1;
@@ -70,10 +78,13 @@ export function supersede(newest: RunView | null | undefined, changes: BatchChan
 }
 
 /**
- * Divides what a run owes between it and its fork. `carried` are the events that the fork has, and `later` those after the copied ones.
+ * Divides the failed compensations of a source run between it and its fork. `carried` are the source's events that the fork gets, and
+ * `later` all its events after the fork point. For each compensation, the first case that applies decides:
  *
- * The run keeps a compensation if the fork does not have the step that it undoes. The fork owes one whose failure it has, and all others if
- * it resumes at a compensation. Any other belongs to a saga that the fork continues, and is owed again if it fails again.
+ * 1. The fork owes it if the fork gets its failure, or resumes in its scope.
+ * 2. The source keeps it if the fork does not get the step that it undoes, because the fork will never undo that step.
+ * 3. The fork owes it if the fork resumes at another failed compensation, and so has to finish the clean-up.
+ * 4. Neither owes it. The fork continues the saga, and owes the compensation only if it runs and fails again.
  */
 export function divideOwed(
   owed: readonly string[],
@@ -89,7 +100,8 @@ export function divideOwed(
   }
   const [next] = later;
   const resumesIn = next !== undefined && "key" in next ? scopeOfKey(next.key) : undefined;
-  // A compensation that names no step stands for its whole saga.
+  // If the history does not say which step a compensation undoes, the test is whether the fork has any outcome of its saga. That is the
+  // second scope around the key, as in `<saga>/undo#0/<step>`.
   const isLeft = (key: string): boolean => !has.has(undone.get(key) ?? pathsAround(key)[1] ?? "");
   const isCleaningUp = owed.some((key) => scopeOfKey(key) === resumesIn);
   const isOfFork = (key: string): boolean =>

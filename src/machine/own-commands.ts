@@ -1,6 +1,6 @@
 /**
- * Applies a run's own commands, which carry its run id and apply to no other run: outcomes, timers, attempts, calls to other runs, and
- * its end.
+ * Applies a run's *own* commands, which the leader proposes on its behalf: outcomes, timers, attempts, calls to other runs, and its end.
+ * They carry the run id, so a late one cannot reach a later run of the same workflow id.
  */
 
 import { rulesOf } from "../model/base/replay-rules.ts";
@@ -66,7 +66,7 @@ type OwnCommand = Exclude<
   RunStart | { readonly type: "RunDelete" | "RunDismiss" | "RunUnhandled" }
 >;
 
-/** A type guard, so that no new entry is allocated: this is called for every checkpoint. */
+/** True for an own command. It narrows the type of the whole entry, so that the caller need not allocate a new one for every checkpoint. */
 export function isOwn(entry: Entry): entry is Entry<OwnCommand> {
   const { command } = entry;
   const { type } = command;
@@ -83,7 +83,8 @@ export function applyToRun(
   const { command } = entry;
   switch (command.type) {
     case "Checkpoint": {
-      // An operator was first.
+      // A step gets only one outcome: 1. a step that has run out of attempts is parked; 2. it is cancelled, and the leader proposes this
+      // outcome; 3. an operator's outcome is applied first and removes the step, so this one is ignored.
       if (command.unparkedBy === "stop" && run.pending(command.key) === undefined)
         return NOT_PENDING;
       if (command.outcome.type === "failure") noteGivenUp(run, command, changes);
@@ -153,7 +154,7 @@ function applyAttemptStart(
   return result;
 }
 
-/** The first result wins: the next leader may propose it again. */
+/** Records the result of an update. A second result is ignored, because a new leader may propose it again. */
 function answerUpdate(
   run: MachineRun,
   entry: Entry<UpdateCompleted>,
@@ -172,7 +173,8 @@ function fireTimer(
 ): CommandResult {
   const { key, settles = false } = entry.command;
   if (run.pauseSeq !== null) return PAUSED;
-  // A timer that fires early stays pending, and a queued run needs an Admit.
+  // A TimerFired that comes before the deadline is ignored, and the timer stays pending. So is one for the start delay of a queued run:
+  // only an Admit may start that run, or it would bypass the queue's limits.
   const isDue = isTimerDue(run, key, changes.machineTime) && run.pending(key)?.place === undefined;
   if (!isDue) return NOT_PENDING;
   if (key === TIMEOUT_KEY) {
@@ -195,7 +197,10 @@ function suspend(run: MachineRun, { seq }: RunParked, changes: BatchChanges): Co
   return APPLIED;
 }
 
-/** Makes the run reject further signals and updates, or records its clean-up. */
+/**
+ * Marks a run that is about to end. With `closing` it rejects further signals and updates. With `cleaningUp` it still accepts them, but a
+ * start that carries a message can wait for the next run instead.
+ */
 function close(run: MachineRun, changes: BatchChanges, flag: RunFlag = "closing"): CommandResult {
   if (run.is(flag)) return REPEATED;
   run.setFlag(flag);
@@ -203,7 +208,14 @@ function close(run: MachineRun, changes: BatchChanges, flag: RunFlag = "closing"
   return APPLIED;
 }
 
-/** Ends a run if its function has seen all messages, so that no accepted one is lost. Otherwise it must see the rest first. */
+/**
+ * Ends a run whose function has returned or thrown. With `allSeen`, the end must not lose a message that has overtaken it:
+ * 1. The function ends, and the leader proposes that end.
+ * 2. A message is applied first, and its sender is told that it was accepted.
+ * 3. The end is ignored here. The leader proposes an end again once the run has consumed the message.
+ *
+ * From 3 on the run rejects messages, so that a steady flow of them cannot keep it from ending.
+ */
 function endByFunction(
   run: MachineRun,
   entry: Entry<RunComplete | RunFail>,
@@ -217,7 +229,8 @@ function endByFunction(
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
   const { unhandled = [] } = command.type === "RunFail" ? command : {};
   const unseen = { from: command.consumedThrough + 1, through: run.lastSeq };
-  // The leader fails a run whose history is full without asking its function.
+  // A RunFail normally lists the messages that the function has not handled, so an empty list means that it handled all. The exception is a
+  // full history: the leader then fails the run without asking the function, so an empty list proves nothing.
   const isVerdict =
     run.is("hasMessages") &&
     command.type === "RunFail" &&
@@ -225,6 +238,7 @@ function endByFunction(
   const mayOwe =
     status === "failed" && (isVerdict || unhandled.length > 0 || unseen.from <= unseen.through);
   const reports = mayOwe && rulesOf(activeStart(run, changes).rules).reportsUnhandled;
+  // Where unhandled messages are not reported, as under older replay rules, the ids of signals are still freed for their senders' repeats.
   if (unhandled.length > 0 && !reports) {
     for (const { command: sent } of carriedEvents(run, { ...command, kept: unhandled }, changes))
       if (sent.type === "Signal" && sent.keepId === true) forgetRequest(sent, changes);
@@ -251,9 +265,10 @@ function applySend(run: MachineRun, command: Send, changes: BatchChanges): Comma
           entryOf(isReused(command, changes) ? { ...call, ...NO_RUN } : call, machineTime),
           changes,
         );
-  // The existing run no longer accepts signals. The start is retried after that run has ended.
+  // The start carries a signal for a run that is about to end and accepts no more. No outcome is recorded, so that the leader can propose
+  // the Send again after that end.
   if (result.type === "start" && result.outcome === "closing") return NOT_REACHED;
-  // The call may have ended the sender, by a start that replaces its workflow id.
+  // The call may have ended the sender, if it starts the sender's own workflow id with `terminateExisting`. An ended run takes no event.
   if (changes.runs.get(run.workflowId) !== run) return APPLIED;
   const sent = sentOf(command, result, changes);
   appendEvent(run, entryOf(sent, machineTime), changes);
@@ -268,10 +283,13 @@ function applySend(run: MachineRun, command: Send, changes: BatchChanges): Comma
   return APPLIED;
 }
 
-/** A target that no workflow id has. */
+/** A run number that no run has. A call that is redirected to it gets the ordinary outcome `notFound`. */
 const NO_RUN = { runNumber: Number.MAX_SAFE_INTEGER, follow: undefined } as const;
 
-/** True if the called run is deleted, and its number belongs to a later use of its workflow id. */
+/**
+ * True if the call would reach the wrong run. Run numbers start again at 1 once all runs of a workflow id are deleted. The intended run
+ * existed at `knownAt`, so a run that started after that is another one.
+ */
 function isReused({ call, knownAt }: Send, changes: BatchChanges): boolean {
   if (knownAt === undefined || call.type === "RunStart") return false;
   const { workflowId, runNumber } = call;
@@ -280,8 +298,8 @@ function isReused({ call, knownAt }: Send, changes: BatchChanges): boolean {
 }
 
 /**
- * The engine derives the request id from the operation, so a known id means a duplicate. An id chosen by the sender may also be used by
- * other callers.
+ * True if this Send has been applied before. The engine derives the request id from the operation, so a known id means a duplicate. A
+ * signal id that the workflow chose proves nothing, because another caller may have used it, and the sender still needs its outcome.
  */
 function isRepeated(call: SentCall, changes: BatchChanges): boolean {
   if (call.type === "Signal" && call.keepId === true) return false;
@@ -300,7 +318,8 @@ function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Se
     return { ...sent, outcome, runNumber, status, existing };
   }
   if (result.type !== "call") {
-    // The id that the sender chose for its signal belongs to a call of another kind.
+    // The id that the sender chose for its signal belongs to a call of another kind. Sent has no outcome for that, so it reports a
+    // conflict.
     return { ...sent, outcome: "otherWorkflow", runNumber: 0, status: "running", existing: null };
   }
   const { outcome, runNumber, status } = result;
@@ -314,7 +333,9 @@ function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Se
   };
 }
 
-/** Returns the details for the sender's error. */
+/**
+ * Returns the facts about the target that the sender's error message needs. They go into the event, so that replay builds the same error.
+ */
 function detailsOf(
   outcome: Sent["outcome"],
   { workflowId, runNumber }: RunName,

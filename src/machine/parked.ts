@@ -1,12 +1,17 @@
 /**
- * Parked steps: a step that has run out of attempts keeps its row, without a deadline, until an operator retries, completes or fails it.
+ * A *parked* step has run out of attempts and waits for an operator. The leader decides that, and proposes a StepAttemptFailed with
+ * `parking`; the function only sees a pending step. The step keeps its row, without a deadline, so its run can be suspended. An operator
+ * retries it with a Resume that names its key (pauses.ts), or completes or fails it with a StepSettled. The command RunParked is unrelated:
+ * it suspends a run.
  *
- * Invariant: a run owes a look (owed.ts) at a step that is parked when the run ends, and at one that was parked with an unknown outcome and
- * never got a result.
+ * So that no side effect goes unnoticed, a run lists in `leftParked` what it has given up, and then needs attention (owed.ts):
+ * - a step that is still parked when the run ends;
+ * - a step that was parked with an unknown outcome (it may have taken effect) and never got a result;
+ * - in a saga whose steps park, a step that fails with an unknown outcome;
+ * - such a saga and its running steps, if the run is terminated or times out, because no compensation runs then.
  *
- * The same holds for a saga whose steps park, so that no effect stands unnoticed: for a step of it that fails with an unknown outcome, and
- * for the saga and its running steps if its run is terminated or times out. No event shows that a saga is open, so it has a row from
- * its first step, compensation or call to another run until the leader removes it.
+ * No event shows that a saga is open or a step is running. So such a saga has a `$saga:` row from its first step, compensation or call to
+ * another run until the leader removes the row, and the starts of its steps are recorded.
  */
 import type { Checkpoint, StepSettled } from "../model/commands/command.ts";
 import { decodeOperationRecord, type OperationRecord } from "../model/run-record.ts";
@@ -25,7 +30,10 @@ function parkingOf(
   return readValue(changes, operationStateKey(run, key), decodeOperationRecord)?.parking;
 }
 
-/** Returns the event for an operator's outcome; null if the step is not parked, or takes no value. */
+/**
+ * Builds the Checkpoint for an operator's outcome. Returns null if the step is no longer parked, or if the outcome is a value and the step
+ * does not let an operator supply one.
+ */
 export function settlingEvent(
   run: MachineRun,
   { key, outcome }: StepSettled,
@@ -38,10 +46,12 @@ export function settlingEvent(
   return { type: "Checkpoint", workflowId, runId, key, outcome, call, unparkedBy: "operator" };
 }
 
-/** Maximum number of keys in `leftParked`. Each new one rewrites the run's record. */
+/** Maximum number of keys in `leftParked`. It is small because each new key rewrites the run's record with all the others. */
 export const LEFT_PARKED_MAX = 100;
 
-/** Called before the row of a step is removed without a result. */
+/**
+ * Adds a step that ends without a result to `leftParked` if it may have taken effect. Call it before removing the row, which records that.
+ */
 export function noteGivenUp(
   run: MachineRun,
   { key, isOutcomeUnknown }: Pick<Checkpoint, "key" | "isOutcomeUnknown">,
@@ -54,7 +64,10 @@ export function noteGivenUp(
   putRunRecord(run, changes);
 }
 
-/** Called when a run ends with these parked steps and open sagas. The steps that have started in such a saga are left too. */
+/**
+ * Adds the parked steps and open sagas of an ending run to `leftParked`, with those of the `started` steps that are inside such a saga. In
+ * `left`, a saga is its path followed by `undo#0/`.
+ */
 export function noteLeft(run: MachineRun, left: string[], started: readonly string[] = []): void {
   const sagas = left.filter((key) => key.endsWith("/")).slice(0, LEFT_PARKED_MAX);
   const scopes = sagas.map((path) => path.slice(0, -"undo#0/".length));
@@ -63,7 +76,9 @@ export function noteLeft(run: MachineRun, left: string[], started: readonly stri
   run.leftParked = [...keys].slice(0, LEFT_PARKED_MAX);
 }
 
-/** Called with the outcome of a step. A result settles what a fork has taken over from its source. */
+/**
+ * Removes a step from `leftParked` when it gets a result, as when a fork repeats a step that its source gave up. Its outcome is then known.
+ */
 export function noteResult(run: MachineRun, event: Checkpoint, changes: BatchChanges): void {
   if (event.outcome.type !== "value" || !run.leftParked?.includes(event.key)) return;
   run.leftParked = run.leftParked.filter((key) => key !== event.key);

@@ -26,7 +26,10 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
   return "done";
 }
 
-/** Resumes a run. With `onlySteps`, retries its steps, even if the run is not paused. */
+/**
+ * Applies a Resume, which ends a pause. With `onlySteps` it is an operator's retry instead: steps between attempts (or just `stepKey`)
+ * become due at once, and a pause ends only if a step caused it.
+ */
 export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): CallOutcome {
   const { onlySteps, stepKey } = entry.command;
   if (stepKey !== undefined) return retryStep(run, entry, run.pending(stepKey), changes);
@@ -36,7 +39,10 @@ export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChan
   return "done";
 }
 
-/** True if steps of a run can be retried immediately: they are parked or in a retry delay and the run is not paused, or one of them paused it. */
+/**
+ * True if an operator's retry has something to do: a step is parked or in a retry delay, or has paused the run by exhausting its attempts.
+ * False for a run that a client paused, because a retry must not end that pause.
+ */
 export function canRetryNow(run: ActiveRun): boolean {
   if (run.pauseSeq !== null) return run.is("exhausted");
   for (const operation of run.pendingOperations()) if (isBetweenAttempts(operation)) return true;
@@ -59,7 +65,7 @@ function retryStep(
   return "done";
 }
 
-/** Resumes a cancelled run if it is paused, and returns true if so. The Resume event is derived, not in the log. */
+/** Resumes a paused run so that it can act on a Cancel, by adding a Resume to its history. Returns false if the run was not paused. */
 export function resumeForCancel(
   run: MachineRun,
   { command }: Entry<Cancel>,
@@ -79,7 +85,7 @@ function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChange
   run.pauseSeq = null;
   putRunRecord(run, changes);
   for (const operation of run.pendingOperations()) {
-    // Only a retry ends the wait of a parked step.
+    // A parked step waits for an operator's decision about that step, so only a retry (`onlySteps`) makes it due. A plain resume does not.
     const isRetried = entry.command.onlySteps === true && isBetweenAttempts(operation);
     const deadline = isRetried
       ? changes.machineTime
@@ -98,7 +104,8 @@ function deadlineAfterResume(
   if (deadline === null) return null;
   if (attempt > 0) return machineTime;
   if (pausedMs === null) return null;
-  // Other timers are set again unchanged, because the leader may have skipped them during the pause.
+  // The pause does not count towards the run timeout. Other timers keep their deadlines but are set again, because the leader skips those
+  // that become due during a pause.
   return key === TIMEOUT_KEY ? later(deadline, pausedMs) : deadline;
 }
 

@@ -3,6 +3,10 @@
  *
  * In memory are the numbers of waiting and admitted runs, in total and per key, the start times that rate limits need, and the operator's
  * settings. All of it is derived from rows of the state, so the next leader has it too.
+ *
+ * A queued run *waits* until the leader *admits* it. Its *queue entry* (the field `place`) names its queue, its priority and its *key*,
+ * such as a tenant, which has limits of its own. The entry is on the pending operation `START_KEY` while the run waits, and on
+ * `QUEUE_SLOT_KEY` afterwards.
  */
 import {
   type Admit,
@@ -36,7 +40,7 @@ import { deadlineAfter, putQueueEntry, removePending, setTimer } from "./operati
 import { putRequest, requestResult } from "./requests.ts";
 import { appendEvent, entryOf } from "./run-events.ts";
 
-/** Expired entries stay in the arrays until there are this many and they make up half of all entries. */
+/** Removing expired start times copies the arrays, so it waits until there are this many and they make up half of all entries. */
 const EXPIRED_MAX = 64;
 
 /**
@@ -56,7 +60,7 @@ export class StartTimes {
     return this.#first === this.#times.length;
   }
 
-  /** Adds starts. `machineTime` must not be before the last entry. */
+  /** Adds starts. `machineTime` must not be before the last entry, because lookups use binary search. */
   add(machineTime: number, count: number): void {
     const sum = this.#all + count;
     if (!this.isEmpty && this.#times.at(-1) === machineTime) {
@@ -79,7 +83,7 @@ export class StartTimes {
     this.#first = 0;
   }
 
-  /** Returns how many more runs may start now under a rate limit; negative if the limit was higher before. */
+  /** Returns how many more runs may start now under a rate limit; negative if the limit was lowered below the starts in its window. */
   capacityAt(now: number, { limit, perMs }: QueueRate): number {
     const start = this.#firstWhere((at) => (this.#times[at] ?? 0) > now - perMs);
     const before = start === this.#first ? this.#expired : (this.#sums[start - 1] ?? 0);
@@ -133,7 +137,7 @@ export interface QueueView extends QueueCounts {
   startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
 }
 
-/** A row under `queueStarts/`. */
+/** The number of starts for each key at one machine time, as stored in a row under `queueStarts/`. */
 interface StartRow {
   readonly machineTime: number;
   counts: StartCounts;
@@ -143,14 +147,13 @@ interface StartRow {
 export const NOTHING_SET: QueueRecord = Object.freeze({ isPaused: false, limits: null });
 const NO_RUNS: QueueCounts = Object.freeze({ waiting: 0, running: 0 });
 const NO_STARTS = new StartTimes();
-/** Maximum number of rows deleted at once. Each Admit adds at most one. */
+/** Maximum number of expired start rows that one Admit deletes, which bounds its work. It adds at most one row, so deletion keeps up. */
 const EXPIRED_ROWS_MAX = 64;
 
-/** Counts of one key. */
 interface KeyCounts extends QueueCounts {
   waiting: number;
   running: number;
-  /** The queue entry of one of its runs, for the others to share. */
+  /** The queue entry of one run with this key. Other runs of the same priority share the object, to save memory. */
   readonly entry: QueueEntry;
 }
 
@@ -193,7 +196,7 @@ class QueueState implements QueueView {
     else if (!this.keys.has(key)) this.keys.set(key, counts);
   }
 
-  /** Records starts. Returns the counts of all starts at this machine time. */
+  /** Records starts. Returns the counts of all starts at this machine time, because Admits of the same ms share one row. */
   recordStarts(counts: StartCounts, machineTime: number): StartCounts {
     for (const [key, count] of counts) {
       if (key !== "") this.keyedStartAt = machineTime;
@@ -213,7 +216,10 @@ class QueueState implements QueueView {
     return sums;
   }
 
-  /** Expires a bounded number of start rows up to a machine time, and returns their machine times. */
+  /**
+   * Expires a bounded number of start rows up to a machine time. Returns their machine times, so that the caller can delete the stored
+   * rows.
+   */
   forgetStarts(through: number): number[] {
     let end = 0;
     while (end < EXPIRED_ROWS_MAX && (this.rows[end]?.machineTime ?? Infinity) <= through) {
@@ -233,7 +239,7 @@ class QueueState implements QueueView {
   }
 }
 
-/** Maximum number of interned queue entries for additional priorities. The table is cleared when it is full. */
+/** Maximum number of queue entries that are interned apart from `KeyCounts.entry`, which covers one priority. A full table is cleared. */
 const SHARED_ENTRIES_MAX = 1024;
 
 /** The queues of one group. */
@@ -260,22 +266,24 @@ export class Queues {
     return result;
   }
 
-  /** Called when an operation of a run changes from `before` to `now`; undefined means not pending. */
+  /** Updates the counts when an operation of a run changes from `before` to `now`; undefined means not pending. */
   changed(before: PendingOperation | undefined, now: PendingOperation | undefined): void {
     if (before?.place !== undefined) this.#count(before.key, before.place, -1);
     if (now?.place !== undefined) this.#count(now.key, now.place, 1);
   }
 
-  /** Called when a run has ended. */
+  /** Takes an ended run out of the counts, whether it was waiting or admitted. */
   ended(run: ActiveRun): void {
     this.changed(run.pending(START_KEY), undefined);
     this.changed(run.pending(QUEUE_SLOT_KEY), undefined);
   }
 
-  /** Returns the in-memory form of an operation with a queue entry. */
+  /**
+   * Returns a copy of an operation with a queue entry. The entry is shared with other runs if possible, because a million may be waiting.
+   */
   withQueueEntry(operation: PendingOperation, place: QueueEntry): PendingOperation {
     const { key, deadline, attempt, progress } = operation;
-    // Without a spread: with one, the object takes 250 bytes more.
+    // The fields are listed because a spread makes the object 250 bytes larger.
     return { key, deadline, attempt, progress, place: this.#shared(place) };
   }
 
@@ -299,7 +307,7 @@ export class Queues {
   }
 }
 
-// Admission: a run started in a queue exists immediately, but its function is called only after an Admit. The run then holds its slot
+// Admission: a run started in a queue exists immediately, but its function is called only after an Admit. The run then keeps its slot
 // until it ends, across pauses and continue-as-new.
 //
 // The leader decides which runs to admit (workflow/jobs/start-queues.ts), using the counts above.
@@ -309,13 +317,19 @@ export function waitingQueueEntry(run: Pick<ActiveRun, "pending">): QueueEntry |
   return run.pending(START_KEY)?.place;
 }
 
-/** Seq of the last event that a run's function may consume, while the run is paused or is a fork that waits in a queue; otherwise null. */
+/**
+ * Returns the seq after which a run's events are deferred: its function must not consume them while the run is paused, or is a fork that
+ * waits in a queue. Null for any other run. This is unrelated to a held cluster.
+ */
 export function heldAt(run: ActiveRun): number | null {
   const isWaitingFork = run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
   return isWaitingFork ? run.suspendedThrough : run.pauseSeq;
 }
 
-/** Admits a waiting fork whatever the limits of its queue: it is cancelled and must clean up. Returns false for any other run. */
+/**
+ * Admits a cancelled fork regardless of its queue's limits, because it must execute to clean up after the steps that it has copied. Returns
+ * false if the run is not a waiting fork: any other waiting run has done nothing yet, and ends without starting.
+ */
 export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean {
   const place = waitingQueueEntry(run);
   if (place === undefined || !run.is("queuedFork")) return false;
@@ -327,12 +341,16 @@ export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean 
 export function mayStart(run: ActiveRun, machineTime: number): boolean {
   const operation = run.pending(START_KEY);
   if (operation?.place === undefined || run.pauseSeq !== null) return false;
-  // A fork may have a Cancel among its copied events.
+  // A cancelled run ends without starting. A waiting fork is the exception: its Cancel was copied from the run that it was forked from, and
+  // it must be admitted to finish the clean-up.
   if (run.cancelRequested && !run.is("queuedFork")) return false;
   return operation.deadline === null || operation.deadline <= machineTime;
 }
 
-/** Admits those of the runs that are still waiting. */
+/**
+ * Admits the runs that the leader has chosen. Each is checked again, because it may have been paused, cancelled or ended since the
+ * proposal.
+ */
 export function applyAdmit(command: Admit, changes: BatchChanges): CommandResult {
   const { queue, runs, windowMs, nextInCycle: next, stepKeys = [] } = command;
   const { machineTime } = changes;

@@ -1,6 +1,9 @@
 /**
- * Deduplication of external calls. Each request id is stored with its first outcome, either for the dedupe window or for as long as the
- * run that accepted it is retained.
+ * Deduplication of external calls. Each request id is stored with its first outcome, so that a repeat gets that outcome and has no effect.
+ *
+ * Most requests are stored for the dedupe window, during which a node may retry a call. Updates, and signals whose id the sender chose, are
+ * *retained with the run* that accepted them, until that run is deleted. The stored names for this are `kept`, the index `held/` and the
+ * flag `holdsRequests`; `heldBy` names a fork that retains the request instead. They are unrelated to a held cluster.
  */
 import type { CallCommand } from "../model/commands/command.ts";
 import {
@@ -40,12 +43,12 @@ export interface RequestRef {
   readonly requestId: Uint8Array;
 }
 
-/** A request whose outcome is looked up. */
+/** A request with the type of its command, so that a lookup notices an id that another kind of call has used. */
 export interface RequestName extends RequestRef {
   readonly type: keyof typeof REQUEST_KINDS;
 }
 
-/** Stores the first outcome of a request, and indexes it by time for retention. */
+/** Stores the first outcome of a request, and indexes it by time so that it can be deleted after the dedupe window. */
 export function putRequest(
   request: RequestRef,
   record: RequestRecord,
@@ -57,7 +60,7 @@ export function putRequest(
   changes.put(requestTimeKey(record.machineTime, { workflowId, requestId }), NO_VALUE);
 }
 
-/** Stores the outcome of a request for as long as the active run that accepted it is retained. */
+/** Stores the outcome of a request and retains it with the active run of its workflow id. It is indexed by that run instead of by time. */
 export function holdRequest(
   { workflowId, requestId }: RequestRef,
   record: RequestRecord,
@@ -78,7 +81,10 @@ export function holdRequest(
   putRunRecord(run, changes);
 }
 
-/** Moves a request to the run that its message is carried over to. */
+/**
+ * Points a request at the run that takes over its message in a continue-as-new or a fork, so that a repeat or a waiting caller finds that
+ * run.
+ */
 export function moveRequest(
   command: CallCommand,
   { from, to }: { readonly from: RunName; readonly to: MachineRun },
@@ -87,7 +93,7 @@ export function moveRequest(
   const { workflowId, requestId, type } = command;
   const key = requestKey(workflowId, requestId);
   const record = readValue(changes, key, decodeRequestRecord);
-  // The request may have been deleted since, or belong to the start that carried the signal.
+  // There is nothing to move if the request has expired, or if the signal came with a start and the id is that of the start.
   if (record?.kind !== REQUEST_KINDS[type] || record.outcome !== "done") return;
   if (record.runNumber !== from.runNumber) return;
   const moved = { ...record, runNumber: to.runNumber };
@@ -111,8 +117,8 @@ export function forgetRequest({ workflowId, requestId }: RequestRef, changes: Ba
 }
 
 /**
- * Records that the run's next event is the result of an accepted update. `notFound` frees its id. Returns false if it is unknown or already
- * has a result.
+ * Records that the run's next event is the result of an accepted update, so that its caller can find the result. The outcome `notFound`
+ * turns the acceptance into a rejection, so the sender may use the id again. Returns false if this run has no such update without a result.
  */
 export function answerRequest(
   run: MachineRun,
@@ -142,7 +148,7 @@ export function requestResult(command: RequestName, source: RunSource): CommandR
       ? OTHER_REQUEST
       : { type: "call", kind, outcome, runNumber, status };
   }
-  // These outcomes come from the start's signal, or from a fork.
+  // Besides the outcomes of the start policy, a start can have been refused because of its message, or as a fork whose source is gone.
   const isRefused = outcome === "historyLimit" || outcome === "closing" || outcome === "notFound";
   if (!isStartOutcome(outcome) && !isRefused && outcome !== "stale") return OTHER_REQUEST;
   // The run may have been deleted since; the outcome stays the same.

@@ -7,19 +7,21 @@
  * for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
  *   const rows = [];
  *   for await (const page of state.scan(scan.range, { limit: scan.limit })) rows.push(...page);
- *   plan.take(rows);
+ *   plan.addRows(rows);
  * }
  * const retire = plan.command(); // propose it; once it is applied, plan again until this is null
  * ```
  *
  * Runs are deleted when their own retention expires or, if they have none, the leader's. Then, while there are too many ended runs, the
  * oldest are deleted, those with their own retention last. Runs retained permanently are neither deleted nor counted. Requests are deleted
- * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
- * parts, and the run record stores where the next part starts.
+ * once they can no longer be retried; those that are retained with a run (`held` in commands and keys) are deleted just before that run.
+ * A command is bounded, so a long history is deleted in parts, and the run record stores where the next part starts.
  *
  * A run is started with its workflow's retention. If the deployed code has a longer one when the run is due, the run gets that instead of
- * being deleted. Doing it then covers every way in which a run starts or ends, and costs ordinary runs nothing. Only a raise to
- * "forever" is stored earlier, by the leader's scan, because it changes the count.
+ * being deleted (`kept` in the command). Checking this late covers every way in which a run starts or ends, and costs ordinary runs
+ * nothing. Only a raise to "forever" is stored earlier, by the leader's scan, because such a run stops counting towards the limit.
+ *
+ * This file also applies a client's RunDelete and RunDismiss.
  */
 
 import {
@@ -88,36 +90,43 @@ interface RetentionScan {
   readonly limit: number;
 }
 
-/** Input of a plan. */
 interface RetentionInput {
-  /** In ms. The applied time, not that of the log clock. */
+  /** The current machine time in ms, against which expiry is checked. */
   readonly machineTime: number;
-  /** Requests from this machine time on may still be retried, however old they seem. */
+  /**
+   * Requests from this machine time on are not deleted. Machine time can jump ahead with the wall clock, so a request that looks old may
+   * still be retried; the leader derives this bound from its monotonic clock.
+   */
   readonly repeatedBefore: number;
   /** Number of retained ended runs, as counted by the machine. */
   readonly endedRuns: number;
-  /** How many of them are retained permanently. Only needed when there are too many ended runs. */
+  /** Number of ended runs that are retained permanently, and so do not count towards the limit. Only needed if `endedRuns` exceeds it. */
   readonly foreverRuns: number;
   readonly retention: Retention;
   readonly state: RowSource;
-  /** Returns the retention that the deployed code gives a run: null for the runtime's, undefined if it does not say. */
+  /**
+   * Returns the retention that the deployed workflow has for a run, in ms: null for the runtime's default, undefined if that is unknown.
+   */
   readonly retentionOf?: ((run: RunRecord) => number | null | undefined) | undefined;
 }
 
-/** A run that the limit on the number of runs deletes before its time. Times are machine time, in ms. */
+/** A run that is deleted before its retention expires, because there are too many ended runs. Times are machine time, in ms. */
 export interface EarlyDeletion {
   readonly workflowName: string;
   readonly closedAt: number;
   readonly expiresAt: number;
 }
 
-/** The scans, in order. */
+/**
+ * The scans, in order: runs past their own retention; runs past the leader's; while there are too many, the oldest runs without and then
+ * with a retention of their own; expired requests.
+ */
 const STAGES = ["expired", "aged", "oldestClosed", "oldestExpiring", "requests"] as const;
 type Stage = (typeof STAGES)[number];
 
 /** Selects the runs and requests to delete. */
 export class RetentionPlan {
-  /** The runs that the command deletes before their time. Set by `command`. */
+  /** The runs that are deleted before their retention expires. Filled by `command()`. */
   readonly early: EarlyDeletion[] = [];
   readonly #input: RetentionInput;
   /** Keys under `closed/` and `expiry/` of the runs to delete. */
@@ -144,7 +153,7 @@ export class RetentionPlan {
     return this.#scanOfHeld();
   }
 
-  /** Consumes the rows of that scan. */
+  /** Consumes the rows of the scan that `nextScan` last returned. */
   addRows(rows: readonly StateRow[]): void {
     const { state } = this.#input;
     const stage = STAGES[this.#stage];
@@ -171,7 +180,7 @@ export class RetentionPlan {
     const runs: RetiredRun[] = [];
     let rowsLeft = RETIRE_ROWS_MAX;
     for (const run of this.#selected ?? []) {
-      // Its requests must be deleted first, and there are too many for this command.
+      // The run waits for a later command if this one has no room for its rows, or for all of its requests, which must be deleted first.
       if (run.holdsRequests || rowsLeft === 0) continue;
       const part = partOf(run, rowsLeft);
       runs.push(part.retired);
@@ -187,7 +196,9 @@ export class RetentionPlan {
     return { ...command, ...(held.length > 0 && { held }), ...(kept.length > 0 && { kept }) };
   }
 
-  /** Returns the scan for the next run that holds requests. */
+  /**
+   * Returns the scan for the requests that are retained with the next selected run; null if there is no such run, or the command is full.
+   */
   #scanOfHeld(): RetentionScan | null {
     this.#selected ??= [...this.#ended].flatMap((key) => this.#selectedRun(key) ?? []);
     const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
@@ -215,7 +226,7 @@ export class RetentionPlan {
   #scanOf(stage: Stage): RetentionScan | null {
     const { machineTime, retention } = this.#input;
     const limit = RETIRE_RUNS_MAX;
-    // The scan returns the rows of already selected runs again, at its start.
+    // The scans for the oldest runs return the already selected runs again first, so the limit must allow for those too.
     const oldest = Math.min(this.#excess + this.#ended.size, limit);
     switch (stage) {
       case "expired":
@@ -254,7 +265,7 @@ export class RetentionPlan {
     const row = { key, value: NO_VALUE };
     const { workflowId, runNumber } = readRow(state, row, () => parseEndedKey(key));
     const record = readValue(state, runKey({ workflowId, runNumber }), decodeRunRecord);
-    // The scan may be older than reads by key.
+    // The run may have been deleted since the scan returned its key, and a new active run may even have its number.
     if (record === undefined || record.endSeq === null || record.closedAt === null) return null;
     const { endSeq, firstSeq, runId, isPacked, flags, closedAt, workflowName } = record;
     const ownMs = record.retentionMs ?? retention.ageMs;
@@ -280,7 +291,7 @@ interface SelectedRun
     EarlyDeletion,
     Pick<RunRecord, "runId" | "firstSeq" | "isPacked"> {
   readonly endSeq: number;
-  /** True if it holds requests that are not in the command yet. */
+  /** True while requests that are retained with this run are not in the command yet. */
   holdsRequests: boolean;
 }
 
@@ -317,12 +328,16 @@ export function applyRetire(
 /** History rows that one RunDelete deletes. Fewer than a Retire, because several may be in one batch. */
 const DELETE_ROWS_MAX = 512;
 
-/** The retention of a run whose delete has been accepted, in ms. */
+/**
+ * The retention, in ms, that a run gets when a RunDelete starts on it. The run expires at once, so retention finishes an interrupted
+ * delete.
+ */
 export const DELETED_RETENTION_MS = 1;
 
 /**
- * Deletes the next part of a run, unless a fork needs it. Whatever remains has expired, so retention
- * finishes the work if the caller does not.
+ * Applies one command of a client's delete. The caller first marks a run and its children (`onlyMarks`), so that none is forked while the
+ * others disappear, and then deletes each in parts. The result is "notReached" if an active fork needs the run; the caller then removes its
+ * marks (`unmarks`). Once all runs are marked (`isDecided`) or a part is gone, the delete is no longer refused.
  */
 export function applyDelete(command: RunDelete, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
@@ -368,12 +383,13 @@ function setRetention(
   changes.putReadable(runKey(run), encodeRunRecord(changed));
 }
 
-/** Number of ancestors, and of forks of each, that `isNeededByFork` looks at. */
+/** Maximum number of ancestors, and of forks of each, that `isNeededByFork` reads. It bounds the work of one command. */
 const RELATIVES_MAX = 100;
 
 /**
- * True if an open fork has yet to adopt an ended run or one of its ancestors. Without the run, the
- * fork would do its work again. With `orChildren`, also if a fork of the run may need its children.
+ * True if an active fork has yet to take over (adopt) this ended run, or one of its ancestors, as its child. If the run were deleted, the
+ * fork would not find its outcome and would do its work again. With `orChildren`, also true if a fork of the run may need the run's
+ * children.
  */
 function isNeededByFork(run: RunView, orChildren: boolean, changes: BatchChanges): boolean {
   const isHeir = (fork: MachineRun): boolean =>
@@ -394,7 +410,10 @@ function isNeededByFork(run: RunView, orChildren: boolean, changes: BatchChanges
   return false;
 }
 
-/** Returns the active runs with the workflow id of a run, of its newest fork, of that one's, and so on. */
+/**
+ * Returns the active runs that may be forks of `source`: it follows `forkedTo` from run to run, and takes the active run of each workflow
+ * id.
+ */
 function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
   const forks: MachineRun[] = [];
   let name: RunName | undefined = source;
@@ -406,7 +425,10 @@ function openForks(source: RunName, changes: BatchChanges): MachineRun[] {
   return forks;
 }
 
-/** Dismisses a run that has failed or owes something. The first dismissal stays. */
+/**
+ * Records that an operator has dealt with a run that failed or left work undone (owed.ts), so that it no longer needs attention. A second
+ * dismissal finds nothing to dismiss, so the first reason stays.
+ */
 export function applyDismiss(command: RunDismiss, changes: BatchChanges): CommandResult {
   const run = nameOf(command);
   const record = endedRecord(command, changes);
@@ -432,7 +454,7 @@ export function applyDismiss(command: RunDismiss, changes: BatchChanges): Comman
   return APPLIED;
 }
 
-/** Returns the record of the run that a call names; undefined if it is open or gone. */
+/** Returns the record of the run that a command names; undefined if the run is active or deleted, or another run has reused its number. */
 function endedRecord(
   command: RunName & Pick<RunRecord, "runId">,
   changes: BatchChanges,
@@ -453,7 +475,7 @@ function recordDone(command: RunDelete | RunDismiss, changes: BatchChanges): voi
   );
 }
 
-/** Returns true if this call deleted the last of the run. */
+/** Deletes one part of an ended run. Returns true if that was the last part, so that the run is gone. */
 function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): boolean {
   const record = readValue(changes, runKey(retired), decodeRunRecord);
   if (record === undefined) return false;
@@ -466,7 +488,7 @@ function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): 
   const { closedAt, endSeq } = record;
   invariant(closedAt !== null, () => `${retired.workflowId} has ended without a time`);
   invariant(endSeq !== null, () => `${retired.workflowId} has ended without a last event`);
-  // A packed history is one row.
+  // A short history is packed into one row under the key of its last event, so only that key is deleted.
   const fromSeq = record.isPacked ? endSeq : retired.fromSeq;
   const through = record.isPacked ? endSeq : Math.min(retired.throughSeq, endSeq);
   for (let seq = fromSeq; seq <= through; seq += 1) changes.remove(historyKey(retired, seq));
@@ -503,7 +525,7 @@ function forget(
   changes.endedRuns -= 1;
 }
 
-/** Deletes requests held by a run. This must precede the run's last part, after which they cannot be found. */
+/** Deletes requests that are retained with a run. This must precede the run's last part, because they are found only through the run. */
 function retireHeld(held: HeldRequests, changes: BatchChanges): void {
   const { workflowId, runNumber, runId, requestIds } = held;
   const run = readValue(changes, runKey(held), decodeRunRecord);

@@ -1,8 +1,8 @@
 /**
  * Ends a run: writes its last event and its record, and handles its parent and children.
  *
- * The history of a small, short-lived run is packed into one row when it ends, so a run that starts and ends between two saves leaves a
- * third of the rows. Whether a history is packed depends only on the log.
+ * The history of a small, short-lived run is *packed* into one row when it ends, so a run that starts and ends between two saves leaves a
+ * third of the rows. Nodes save at different times but must have the same rows, so whether a history is packed depends only on the log.
  */
 import type { RunStatusName } from "../model/base/names.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
@@ -56,7 +56,8 @@ export function endRun(
       (parked ??= []).push(operation.key.slice(OPEN_SAGA_PREFIX.length));
   }
   if (parked !== undefined) noteLeft(run, parked, startedSteps);
-  // A fork must not start these again if they are atMostOnce. Older members would write another record, and none runs beside rules 2.
+  // The record lists the steps that were running, so that a fork does not start an `atMostOnce` step again. A run with older replay rules
+  // gets no list: a node of an earlier release may apply its end too, and all nodes must write the same record.
   if (startedSteps !== undefined && !rulesOf(activeStart(run, changes).rules).recordsStartedSteps)
     startedSteps = undefined;
   const { startedAt, historyBytes } = run;
@@ -93,7 +94,7 @@ function isShort({ lastSeq, historyBytes, startedAt }: MachineRun, closedAt: num
   );
 }
 
-/** Stores the whole history under the key of its last event. `cached` has its first events. */
+/** Stores the whole history under the key of its last event, and removes the rows already saved. `cached` saves reading those from disk. */
 function pack(run: MachineRun, changes: BatchChanges, cached?: readonly Uint8Array[]): void {
   const { tail, lastSeq } = run;
   invariant(tail !== null, "the last event of a run is not on disk yet");
@@ -109,7 +110,10 @@ function pack(run: MachineRun, changes: BatchChanges, cached?: readonly Uint8Arr
   changes.put(historyKey(run, lastSeq), packHistory(records));
 }
 
-/** Drops the tail of a finished history. Its unsaved rows become ordinary changes, which a Retire can remove. */
+/**
+ * Turns the unsaved rows (the tail) of a history that is not packed into ordinary changes. A tail can only be appended to, so retention
+ * could not delete rows from it.
+ */
 function spill({ tail }: MachineRun, changes: BatchChanges): void {
   if (tail === null) return;
   for (const { key, value } of tail.rows()) changes.put(key, value);

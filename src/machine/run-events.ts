@@ -2,6 +2,8 @@
  * Appends events to the history of a run, one command at a time.
  *
  * Invariants: the seqs of a run are contiguous from 0, and each record stores the size of the history up to and including itself.
+ *
+ * New events go to the run's *tail*, the history rows that are not on disk yet. So a read of an event tries the tail first, then the state.
  */
 import { rulesOf } from "../model/base/replay-rules.ts";
 import {
@@ -43,7 +45,7 @@ export interface Entry<C extends Command = Command> {
   readonly commandBytes: number;
 }
 
-/** Creates an entry for a derived command, which is not in the log. */
+/** Creates an entry for a command that apply has built itself, and that therefore has no bytes in the log. */
 export function entryOf<C extends Command>(command: C, machineTime: number): Entry<C> {
   const encoded = encodeCommand(command);
   const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
@@ -66,7 +68,7 @@ export function appendEvent(run: MachineRun, entry: Entry, changes: BatchChanges
   changes.effects.push({ type: "historyAppended", run, event });
 }
 
-/** Appends an event to the history of a run. The caller emits the effect. */
+/** Like `appendEvent`, but emits no effect. It is for the events of a start, a fork or an end, which have effects of their own. */
 export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges): RunEvent {
   const seq = run.lastSeq + 1;
   run.lastSeq = seq;
@@ -80,9 +82,10 @@ export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges
   return { seq, machineTime, historyBytes: run.historyBytes, command };
 }
 
-/** Runs whose rules do not record that they have messages. It saves reading their starts again. */
+/** Runs whose replay rules predate the flag `hasMessages`. Without this cache, each of their messages would read the run's start again. */
 const olderRuns = new WeakSet<MachineRun>();
 
+/** Flags a run at its first signal or update, so that only such runs are checked for unhandled messages when they end (unhandled.ts). */
 function noteMessage(run: MachineRun, changes: BatchChanges): void {
   if (run.is("hasMessages") || olderRuns.has(run)) return;
   if (rulesOf(activeStart(run, changes).rules).recordsDueVerdicts) {
@@ -98,13 +101,15 @@ export function activeStart(run: MachineRun, changes: BatchChanges): RunStart {
   return start;
 }
 
-/** Reads the start whose input and metadata an active run has: the last that joined it by debounce. */
+/**
+ * Returns the start whose input and metadata a run uses. Each debounced start that finds the run waiting replaces them, so the last counts.
+ */
 export function lastStart(run: MachineRun, changes: BatchChanges): RunStart {
   let last = activeStart(run, changes);
   if (last.forkedFrom !== undefined) return last;
   for (let seq = 1; seq <= run.lastSeq; seq += 1) {
     const command = commandAt(run, seq, changes);
-    // No start joins a run whose function has been called.
+    // A Checkpoint shows that the function has been called. No start is added after that, so the rest need not be read.
     if (command?.type === "Checkpoint") break;
     if (command?.type === "RunStart") last = command;
   }
@@ -124,7 +129,10 @@ function newTail(run: MachineRun, changes: BatchChanges): RowTail {
   return tail;
 }
 
-/** Returns the key of an ended run in the retention index. */
+/**
+ * Returns the key by which retention finds an ended run: by expiry if the run has its own retention, and otherwise by the time of its end,
+ * because apply does not know the leader's default.
+ */
 export function endedKey(
   run: RunName,
   { closedAt, retentionMs }: { closedAt: number; retentionMs: number | null },
@@ -134,12 +142,12 @@ export function endedKey(
     : expiryKey(run, later(closedAt, retentionMs));
 }
 
-/** Writes the record of an active run. Call it only when the record has changed. */
+/** Writes the record of an active run. An ordinary event needs no write, because the history's length and size are not in that record. */
 export function putRunRecord(run: MachineRun, changes: BatchChanges, runId?: Uint8Array): void {
   changes.putReadable(runKey(run), encodeRunRecord(runningRecord(run, runId)));
 }
 
-/** Builds the record of an active run from memory. A caller that has the run id saves a copy by passing it. */
+/** Builds the record of an active run from memory. Reading `run.runId` allocates, so a caller that has the bytes passes them. */
 export function runningRecord(run: MachineRun, runId: Uint8Array = run.runId): RunRecord {
   return {
     runId,
@@ -170,7 +178,9 @@ export function removeRows(run: RunName, operation: PendingOperation, changes: B
   if (deadline !== null) changes.remove(timerKey(run, { key, deadline }));
 }
 
-/** Adds a duration to a time, saturating: commands may hold any number, and the maximum deadline is never reached. */
+/**
+ * Adds a duration to a time. A command may carry a huge duration, so the sum is capped at the largest safe integer, which means "never".
+ */
 export function later(machineTime: number, durationMs: number): number {
   return Math.min(machineTime + durationMs, Number.MAX_SAFE_INTEGER);
 }

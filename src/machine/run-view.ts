@@ -1,4 +1,9 @@
-/** Finds runs and their events: active runs in memory, all others in the state. */
+/**
+ * Finds runs and their events: active runs in memory, all others in the state.
+ *
+ * The runs of a workflow id are numbered from 1, and its *head* is the row that has the newest number. A *chain* is a sequence of runs of
+ * which each has continued as the next. The head records where the newest chain starts, so any run of it leads to the newest in one read.
+ */
 import type { HistorySize } from "../model/base/limits.ts";
 import {
   decodeHead,
@@ -27,7 +32,7 @@ export interface RunSource extends RowSource {
 
 const NO_HEAD: WorkflowHead = { runNumber: 0, runsKept: 0 };
 
-/** Returns a run by its number, or the newest one; undefined if there is none or it has been retired. */
+/** Returns a run by its number, or the newest one for null; undefined if there is none or it has been deleted. */
 export function findRun(
   source: RunSource,
   workflowId: string,
@@ -57,7 +62,7 @@ export interface TargetRun {
   readonly workflowId: string;
   /** Null for the newest run. */
   readonly runNumber: number | null;
-  /** @defaultValue false */
+  /** If the run has continued as new, the reference means the last run of its chain. @defaultValue false */
   readonly follow?: boolean | undefined;
 }
 
@@ -75,7 +80,7 @@ export function targetRunNumber(
 /** Resolves a reference to a run; undefined if there is none. */
 export function findTargetRun(source: RunSource, meant: TargetRun): RunView | undefined {
   let found = findRun(source, meant.workflowId, targetRunNumber(source, meant));
-  // An older chain is followed run by run.
+  // The head knows only the newest chain, so an older one must be followed run by run.
   while (meant.follow === true && found?.status === "continuedAsNew") {
     found = findRun(source, found.workflowId, found.runNumber + 1);
   }
@@ -88,10 +93,10 @@ export function readHead(source: RunSource, workflowId: string): WorkflowHead {
   return readValue(source, headKey(workflowId), decodeHead) ?? NO_HEAD;
 }
 
-/** Number of missing runs that `findRemainingRun` passes over. */
+/** Maximum number of run numbers that `findRemainingRun` tries, because each costs a read. */
 const MISSING_RUNS_MAX = 1000;
 
-/** Returns the newest run that remains of an id whose newest was deleted; otherwise undefined. */
+/** If a client has deleted the newest run of a workflow id, returns the newest run that is still stored; otherwise undefined. */
 export function findRemainingRun(source: RunSource, workflowId: string): RunView | undefined {
   const { runNumber, isNewestDeleted = false } = readHead(source, workflowId);
   if (!isNewestDeleted) return undefined;
@@ -106,6 +111,7 @@ export function findRemainingRun(source: RunSource, workflowId: string): RunView
 export function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
   const active = changes.runs.get(source.workflowId);
   const tail = active?.runNumber === source.runNumber ? active.tail : null;
+  // A run that ended in this batch has written its history with `put`, which only the slower `getAny` sees.
   const isNew = source.closedAt === changes.machineTime;
   const rowOf = (seq: number): Uint8Array => {
     const key = historyKey(source, seq);

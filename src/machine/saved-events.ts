@@ -1,18 +1,18 @@
 /**
- * SavedEvents caches the first events of runs that were active during a save. Under load most of them end within a moment, and packing
- * their histories would read each of these events from disk.
+ * SavedEvents caches the first events of runs that were active during a save. When a short run ends, its history is *packed* into one row
+ * (run-end.ts). Under load most of these runs end moments later, and packing would read each saved event back from disk.
  *
- * Invariants: a cached row equals the row on disk, so the result of apply does not depend on the cache. It holds only active runs.
+ * Invariants: a cached row equals the row on disk, so the result of apply does not depend on the cache. Only active runs are cached.
  */
 import type { TailListener, TailOwner } from "../model/state/row-tail.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 
-/** Interval between expirations, in ms of machine time. Runs that take longer are not packed. */
+/** Interval at which the cache is emptied, in ms of machine time. A run that takes longer is not packed, so older rows are of no use. */
 const EXPIRY_INTERVAL_MS = 500;
 /** Maximum size of the rows that are added between two expirations, in bytes. */
 const BYTES_MAX = 1024 * 1024;
 
-/** The cache of one machine. */
+/** The first history rows of active runs, collected as a save releases them from memory. */
 export class SavedEvents implements TailListener {
   readonly #rows = new ChurnMap<TailOwner, readonly Uint8Array[]>();
   #bytes = 0;
@@ -30,7 +30,9 @@ export class SavedEvents implements TailListener {
     return rows;
   }
 
-  /** Empties the cache if the interval has passed. Called for each batch, so an idle machine keeps its rows. */
+  /**
+   * Empties the cache if the interval has passed. The machine has no timer and calls this for each batch, so rows stay while it is idle.
+   */
   maybeExpire(machineTime: number): void {
     if (machineTime - this.#expiredAt < EXPIRY_INTERVAL_MS) return;
     this.#expiredAt = machineTime;

@@ -1,6 +1,13 @@
 /**
  * Applies RunStart by the policies of start-policy.ts and writes the rows of a new run. Includes debounce, continue-as-new,
  * signal-with-start, update-with-start and the fences of the status index.
+ *
+ * The *head* of a workflow id is the row that has the number of its newest run. A debounced start *joins* a run that still waits to start,
+ * instead of creating one.
+ *
+ * Several branches depend on replay rules (`rulesOf`), for one reason. During an upgrade, nodes of an earlier release apply the same log,
+ * and all nodes must write the same rows. A start gets newer rules only once every member supports them, so it is safe to apply it in a
+ * newer way. A start with older rules must be applied as the earlier release does.
  */
 
 import { historyLimitStatus } from "../model/base/limits.ts";
@@ -74,7 +81,8 @@ import { refusesMessage } from "./unhandled.ts";
 export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): CommandResult {
   const { workflowId, requestId } = entry.command;
   const first = requestResult(entry.command, changes);
-  // A start that arrived while a run was closing had no effect, and is retried after that run has ended.
+  // `closing` is the one outcome that is not final: the start met a run that was about to end, and had no effect. The caller repeats it
+  // with the same request id after that end.
   const isRetry = first?.type === "start" && first.outcome === "closing";
   if (first !== undefined && !isRetry) return first;
   const result = startOrJoin(entry, changes);
@@ -93,7 +101,9 @@ export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): Comma
   return result;
 }
 
-/** A debounced run is found by its key, not by the workflow id of the later start. */
+/**
+ * Redirects a start to the run that waits under its debounce key, if there is one. That run may have another workflow id than the start.
+ */
 function startOrJoin(entry: Entry<RunStart>, changes: BatchChanges): StartResult {
   const { workflowName, debounceKey } = entry.command;
   const waiting =
@@ -103,7 +113,7 @@ function startOrJoin(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const joining = entryOf({ ...entry.command, workflowId }, changes.machineTime);
   const joined = startOrFind(joining, changes);
   if (joined.outcome !== "historyLimit") return { ...joined, workflowId };
-  // The waiting run's history is full.
+  // The waiting run's history has no room for another start. So that run stops waiting, and this start goes to its own workflow id.
   endDebounce(waiting, changes);
   return startOrFind(entry, changes);
 }
@@ -135,7 +145,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
 }
 
-/** Creates a run. `head` is that of the previous run; `place` is its queue entry. */
+/** Creates the run that follows `head` in its workflow id. With `place`, the run waits in that queue. */
 export function startRun(
   entry: Entry<RunStart>,
   head: WorkflowHead,
@@ -145,7 +155,7 @@ export function startRun(
   const { workflowId, runId, workflowName, workflowVersion, retentionMs = null } = entry.command;
   const name: RunName = { workflowId, runNumber: head.runNumber + 1 };
   const startedAt = changes.machineTime;
-  // No spread: after one, each property is added on the slow path, which took a quarter of the time of a start.
+  // The fields are listed because V8 adds each property after a spread on a slow path, which costs a quarter of the time of a start.
   const run = changes.runs.add({
     workflowId,
     runNumber: name.runNumber,
@@ -158,7 +168,7 @@ export function startRun(
     historyBytes: 0,
     cancelRequested: false,
     flags: entry.command.onFailure === undefined ? 0 : RUN_FLAGS.hasFailureHandler,
-    // A queued run need not be loaded until it is admitted.
+    // A queued run starts out suspended, so that no node loads it until it is admitted.
     suspendedThrough: place === undefined ? null : 0,
   });
   const { runNumber } = name;
@@ -166,7 +176,7 @@ export function startRun(
   changes.knownIds.add(workflowId);
   putFences(entry.command, changes);
   const { parent, searchable, forkedFrom } = entry.command;
-  // A fork is not linked: the parent waited for the source run.
+  // A fork's start names the parent of the run that it was forked from. That parent does not wait for the fork, so they are not linked.
   if (parent !== undefined && forkedFrom === undefined) linkToParent(run, parent, changes);
   if (searchable !== undefined) assignAttributes(run, searchable, changes);
   changes.putReadable(
@@ -191,12 +201,12 @@ function setRunTimers(
 ): void {
   const { machineTime } = changes;
   const { runTimeoutMs = 0, forkedFrom, debounceKey } = command;
-  // The end of a fork's delay is among the copied events.
+  // A fork has the start options of the run that it was forked from, but the start delay was for that run, so the fork does not wait.
   const calledAt =
     forkedFrom === undefined ? plannedStartTime(command, machineTime, machineTime) : machineTime;
   const isLater = calledAt > machineTime;
   if (place !== undefined) {
-    // The run timeout is set when the run is admitted.
+    // Time in the queue does not count towards the run timeout, so that timer is set only when the run is admitted.
     const deadline = isLater ? calledAt : null;
     putQueueEntry(run, { key: START_KEY, deadline, place, debounceKey }, changes);
     return;
@@ -228,17 +238,20 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const run = changes.runs.get(workflowId);
   const waiting = run?.pending(START_KEY);
   if (run === undefined || waiting === undefined || run.workflowName !== workflowName) return null;
-  // Its copied events depend on its input.
+  // A fork that waits in a queue cannot take another input, because its copied events were produced with the input that it has.
   if (run.is("queuedFork")) return null;
   if (run.cancelRequested) {
-    // The run is about to end without starting, and the start is retried after that. Older members would drop its input.
+    // The cancelled run will end without starting, so this start's input would be lost with it. `closing` makes the caller repeat the start
+    // after that end. Under older rules the start policy decides, and may return the cancelled run.
     return rulesOf(command.rules).guardsWaitingInput && command.ifRunning === "useExisting"
       ? "closing"
       : null;
   }
-  // Older members would give the input to any run that waits, and none runs beside rules 2.
+  // Under older rules a start joins any waiting run, as it does on nodes of an earlier release. `first` is then null, which turns off the
+  // checks below that depend on how the run was started.
   const first = rulesOf(command.rules).guardsWaitingInput ? activeStart(run, changes) : null;
-  // The input of a continuation is the state of the run before it.
+  // A run that was created by continue-as-new may be waiting too, without a debounce. Its input is the state that the previous run passed
+  // on, so a start must not overwrite it.
   const mayContinue = first !== null && first.debounceMs === undefined;
   if (mayContinue && readHead(changes, workflowId).chainFrom !== undefined) return null;
   const limits = { historyEventsMax, historyBytesMax };
@@ -247,13 +260,16 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const joined = first && joinedStart(first, command);
   if (joined && !joined.forkedFrom && rulesOf(joined.rules).debouncesAttributes)
     replaceAttributes(run, joined, changes);
-  // A fork keeps its input, and so its version.
+  // An input must run on the workflow version that it was checked for. A fork ignores the joining start's input, so its version stays.
   if (isOtherVersion && joined && !joined.forkedFrom) changeVersion(run, joined, command, changes);
   else restartWait(run, waiting, entry, changes);
   return deliverToFound(command, changes);
 }
 
-/** Continues a waiting run as new with a later start, whose input was checked for another version. Its messages and handles follow. */
+/**
+ * Switches a waiting run to the workflow version of a joining start. The version of a run is fixed, so the run is continued as new, which
+ * also carries its messages over and lets existing handles follow.
+ */
 function changeVersion(
   run: MachineRun,
   { attributes, memo, parent, scheduledTime }: RunStart,
@@ -283,13 +299,14 @@ function restartWait(
   changes: BatchChanges,
 ): void {
   const { command } = entry;
-  // The run need not be loaded for this event.
+  // A new event normally wakes a suspended run. This one gives the waiting run nothing to do, so the suspension is extended over it.
   const isSuspended = run.suspendedThrough === run.lastSeq;
   appendEvent(run, entry, changes);
   if (isSuspended) staySuspended(run, changes);
   const { machineTime } = changes;
   const deadline = Math.max(machineTime, plannedStartTime(command, run.startedAt, machineTime));
-  // A run that waits only for admission keeps its position if no delay remains.
+  // If the old and the new delay are both over, the run waits only for its queue. Its deadline is left alone, so that it keeps its
+  // position.
   const isMoved = deadline > machineTime || (waiting.deadline ?? 0) > machineTime;
   if (isMoved) startAt(run, { waiting, deadline }, changes);
 }
@@ -309,7 +326,7 @@ function startAt(
 ): void {
   const timeout = run.pending(TIMEOUT_KEY);
   moveDeadline(run, waiting, { deadline, changes });
-  // The run timeout counts from the start, so it moves too.
+  // The run timeout counts from when the function is called, so it moves by the same amount.
   if (timeout === undefined || timeout.deadline === null || waiting.deadline === null) return;
   const laterMs = deadline - waiting.deadline;
   moveDeadline(run, timeout, { deadline: later(timeout.deadline, laterMs), changes });
@@ -351,17 +368,18 @@ export function continueAsNew(
 ): CommandResult {
   const { command } = entry;
   const { workflowId, runNumber } = run;
-  // Read these before ending the run, which may pack its rows into one.
+  // The events are read first, because ending the run may pack its history into one row, where `eventAt` cannot find them.
   const carried = carriedEvents(run, command, changes);
   const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
   const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
   if (command.owed !== undefined) run.owed = [...new Set([...(run.owed ?? []), ...command.owed])];
   endRun(run, entry, "continuedAsNew", changes);
   const head = readHead(changes, workflowId);
-  // Older members would write another head, and none runs beside rules 2.
+  // The head records when this chain of continuations started, so that a call for a deleted earlier run with the same number does not
+  // follow it. Under older rules the time is left out, because a node of an earlier release would not write it.
   const chainStartedAt = rulesOf(command.start.rules).recordsChainStart ? run.startedAt : undefined;
   const chain = head.chainFrom === undefined ? { chainFrom: runNumber, chainStartedAt } : null;
-  // Use the current attributes, which the leader may not have seen when it proposed.
+  // The next run gets the attributes in the state, not those in the command: a change may have been applied since the leader proposed it.
   const attributes = attributesOf(changes, run);
   const searchable = attributes.length === 0 ? undefined : attributes;
   const start = entryOf({ ...command.start, workflowId, searchable, parent }, changes.machineTime);
@@ -374,14 +392,17 @@ export function continueAsNew(
     if (sent.type === "Cancel") handleCancel(next, { ...event, command: sent }, changes, 1);
     else appendEvent(next, event, changes);
   }
-  // The Pause comes last, because a Cancel would resume the run.
+  // A paused run stays paused in its continuation. The Pause comes last, because a carried Cancel would resume the run.
   if (paused?.command.type === "Pause") {
     pause(next, { ...paused, command: paused.command }, changes);
   }
   return APPLIED;
 }
 
-/** Returns the events to carry over in log order, each once, even if the ranges overlap. */
+/**
+ * Returns the signals, updates and Cancel that the function has not handled: those in the ranges `kept`, and those after `consumedThrough`.
+ * They are in log order, each once, even if the ranges overlap.
+ */
 export function carriedEvents(
   run: MachineRun,
   { kept, consumedThrough }: Pick<RunContinueAsNew, "kept" | "consumedThrough">,
@@ -407,7 +428,6 @@ function eventAt(run: MachineRun, seq: number, changes: BatchChanges): Entry {
   return copyOf({ command, machineTime: changes.machineTime });
 }
 
-/** False for the run's own events. */
 function isCarried(entry: Entry): entry is Entry<Carried> {
   const { type } = entry.command;
   return type === "Signal" || type === "Update" || type === "Cancel";
@@ -416,7 +436,7 @@ function isCarried(entry: Entry): entry is Entry<Carried> {
 // Signal-with-start and update-with-start: one command carries both. A new run receives this message before any other, and an existing run
 // receives it like a separate one.
 
-/** Returns the number of the run that has already accepted the start's message, or null. */
+/** Returns the number of the run that has already accepted a message with this id, or null. A repeat must not start another run. */
 function runOfMessage(message: Signal | Update | undefined, changes: BatchChanges): number | null {
   if (message?.keepId !== true || changes.knownIds.isNew(message.workflowId)) return null;
   const { type, workflowId, requestId } = message;
@@ -451,16 +471,16 @@ function deliver(
   const command = isUnvalidated ? { ...message, isUnvalidated } : message;
   appendEvent(run, entryOf(command, machineTime), changes);
   if (message.keepId !== true) return;
-  // An ended run may have rejected this request earlier.
+  // The id may still be stored with an earlier rejection. That record is deleted first, so that its index row is not orphaned.
   forgetRequest(message, changes);
   const kind = REQUEST_KINDS[message.type];
   holdRequest(message, { machineTime, kind, outcome: "done", runNumber, status: null }, changes);
 }
 
-// Fences are rows between the statuses in the status index. A scan detects the end of its range at the next existing row. Without a fence
-// it would skip over the deleted rows of all recently ended runs, because `running` sorts in the middle of the statuses.
+// Fences are permanent rows between the statuses in the status index. A LevelDB scan detects the end of its range only at the next existing
+// row. Without a fence, a scan of the status next to `running` would step over the deleted `running` rows of all recently ended runs.
 //
-// Invariant: whether the fences exist depends only on the log. A start that a node of version 0.1 may apply writes none.
+// Invariant: whether the fences exist depends only on the log. Release 0.1 writes none, so neither does a start with its replay rules.
 
 /** Writes all fences with the first start whose rules allow it. */
 function putFences({ rules }: RunStart, changes: BatchChanges): void {

@@ -1,9 +1,15 @@
 /**
  * Streams that steps write. They are stored next to the run's history, not in it, and are deleted with the run.
  *
+ * A stream consists of *parts*: chunks, and *resets*, which tell readers to discard what a step wrote before it was retried. Each step that
+ * writes has a *writer* record with its newest attempt, the term in which that attempt started, and the number of its chunks. A StreamWrite
+ * carries the same three values, so apply can recognize a write that is repeated or comes from an obsolete attempt.
+ *
+ * Apply cannot scan, so it finds rows through linked lists that end in "": the streams of a run, its writers, and the streams that each
+ * writer has *used*.
+ *
  * Invariants: a stream has the chunks of a step's attempt in order, and a reset before those of the next attempt. Each chunk is stored
- * once, however often it was proposed. No scan is needed: each stream and each writer links to the previous one. A stream's last row grows
- * until it reaches `ROW_BYTES`.
+ * once, however often it was proposed.
  */
 
 import { RETIRE_ROWS_MAX } from "../model/base/limits.ts";
@@ -36,16 +42,15 @@ import { APPLIED, NOT_REACHED, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { putRunRecord } from "./run-events.ts";
 
-/** When a row reaches this size, a new row is started. */
+/** Size from which a stream starts a new row. Each write rewrites the last row, so this bounds the bytes that it copies. */
 const ROW_BYTES = 4096;
 
 const NONE: StreamsRecord = { bytes: 0, lastStream: "", lastWriter: "", isGoing: false };
 const EMPTY: Omit<StreamRecord, "previous"> = { length: 0, rows: 0 };
 
-/** The fields of a run that streams need. */
 type StreamingRun = RunName & { readonly flags: number };
 
-/** An attempt of a step, by its fencing token. */
+/** Identifies an attempt of a step. The term tells apart two attempts with the same number that different leaders started. */
 type Attempt = Pick<StreamWrite, "key" | "term" | "attempt">;
 
 /** Returns the summary record of a run's streams; undefined if it has none. */
@@ -54,10 +59,10 @@ export function streamsOf(source: RowSource, run: StreamingRun): StreamsRecord |
   return readValue(source, streamsKey(run), STREAMS_CODEC.decode);
 }
 
-/** Result of a write: stored, over the limit, or the attempt is obsolete. */
+/** Result of a write: `written` if it is stored, `full` if it exceeds the run's limit, `over` if the attempt is obsolete. */
 export type StreamedResult = "written" | "full" | "over";
 
-/** Returns the result of an applied write. `run` is the active run of its workflow id. */
+/** Works out from the state what became of a write that has been applied. `run` is the active run of its workflow id. */
 export function streamedResult(
   source: RowSource,
   run: MachineRun | undefined,
@@ -84,7 +89,7 @@ export function writeStreams(
   const before = isNew ? 0 : known.chunks;
   if (before >= first + countOf(command)) return REPEATED;
   const streams = streamsOf(changes, run) ?? NONE;
-  // After a write that exceeded the limit, the following writes are rejected too.
+  // `first > before` means that an earlier write of this attempt was refused. Accepting this one would leave a gap in the stream.
   if (first > before || streams.bytes + bytesOf(command) > bytesMax) return NOT_REACHED;
   const writing = new Writing(run, { key, streams, changes });
   if (known === undefined) writing.start({ term, attempt });
@@ -100,7 +105,9 @@ export function writeStreams(
   return APPLIED;
 }
 
-/** Called when a new attempt starts: resets what the previous one wrote, whether or not this one writes. */
+/**
+ * Resets what a step has written when its next attempt starts. Waiting for that attempt's first write would not do: it may write nothing.
+ */
 export function resetStreams(
   run: MachineRun,
   { key, attempt }: Pick<StreamWrite, "key" | "attempt">,
@@ -122,12 +129,12 @@ export function endWriter(run: MachineRun, key: string, changes: BatchChanges): 
   changes.putReadable(rowKey, STREAM_WRITER_CODEC.encode({ ...known, isOver: true }));
 }
 
-/** Number of stream rows that the current Retire may still delete. */
+/** Number of stream rows that the current command may still delete. The budget keeps a long stream from stalling apply. */
 export interface RowsLeft {
   rows: number;
 }
 
-/** Returns the row budget of one Retire. */
+/** Returns a full budget, for one command that deletes runs (Retire or RunDelete). */
 export function rowsOfOneRetire(): RowsLeft {
   return { rows: RETIRE_ROWS_MAX };
 }
@@ -155,7 +162,7 @@ interface Forgetting {
   readonly changes: BatchChanges;
 }
 
-/** Returns the next stream to delete: the same one if rows of it remain. */
+/** Deletes rows of a stream within the budget. Returns the next stream to delete: the same one if rows of it remain. */
 function forgetStream(run: RunName, name: string, { left, changes }: Forgetting): string {
   const stream = readValue(changes, streamKey(run, name), STREAM_CODEC.decode);
   invariant(stream !== undefined, () => `stream ${name} of ${run.workflowId} is missing`);
@@ -172,7 +179,9 @@ function forgetStream(run: RunName, name: string, { left, changes }: Forgetting)
   return stream.previous;
 }
 
-/** Likewise for a writer. */
+/**
+ * Deletes a writer and its list of used streams within the budget. Returns the next writer to delete: the same one if rows of it remain.
+ */
 function forgetWriter(run: RunName, key: string, { left, changes }: Forgetting): string {
   const rowKey = streamWriterKey(run, key);
   const writer = readValue(changes, rowKey, STREAM_WRITER_CODEC.decode);
@@ -188,7 +197,7 @@ function forgetWriter(run: RunName, key: string, { left, changes }: Forgetting):
   return writer.previous;
 }
 
-/** Returns the previous stream that the step wrote to, or "". */
+/** Deletes the row that says that a step has used a stream. Returns the next stream of that list, or "" at its end. */
 function forgetUse(run: RunName, [key, name]: [string, string], changes: BatchChanges): string {
   const rowKey = streamUseKey(run, key, name);
   const previous = readValue(changes, rowKey, decodeStreamUse);
@@ -197,7 +206,7 @@ function forgetUse(run: RunName, [key, name]: [string, string], changes: BatchCh
   return previous;
 }
 
-/** The streams of a run while one step writes to them. */
+/** Collects one command's changes to a writer and to the summary of its run's streams. `done` stores both. */
 class Writing {
   readonly #run: MachineRun;
   readonly #key: string;
@@ -223,7 +232,7 @@ class Writing {
     this.#changes = options.changes;
   }
 
-  /** Called for the step's first write. */
+  /** Adds the step to the run's list of writers, at its first write. */
   start(attempt: Pick<Attempt, "term" | "attempt">): void {
     this.writer = { ...this.writer, ...attempt, previous: this.#streams.lastWriter };
     this.#streams = { ...this.#streams, lastWriter: this.#key };
@@ -287,7 +296,7 @@ class Writing {
   }
 }
 
-/** Negative if the attempt is older than the recorded writer. */
+/** Orders attempts by number, then by term. Negative if the attempt is older than the recorded writer. */
 function compare(
   { term, attempt }: Pick<Attempt, "term" | "attempt">,
   other: Pick<StreamWriterRecord, "term" | "attempt">,

@@ -1,12 +1,18 @@
 /**
- * The verdict on the signals and updates of a run that was cut short. One that is not handled gets its id back. A run that failed or timed
- * out also owes those messages (owed.ts) until it is forked under its id, or dismissed. Any run owes those whose work may or may not have
- * started, and they keep their ids.
+ * Signals and updates that a run accepted but never handled, because it was *cut short*: it failed, timed out, or was cancelled or
+ * terminated.
  *
- * Only the function knows what it has handled. A RunFail names the rest. After any other end, the leader proposes a RunUnhandled
- * (workflow/calls/message-verdicts.ts), and the run is in the index `verdict/` until that is applied. The first verdict stays.
+ * Only the workflow function knows which messages it has handled, and a later replay would show what the code of that day does. So the
+ * leader decides once (workflow/calls/message-verdicts.ts), and apply stores only the first such *verdict*. It arrives:
+ * - in the RunFail, if the function or a handler failed;
+ * - in a RunUnhandled just after any other end. Until then the run is in the index `verdict/`, where the next leader finds it;
+ * - for a run that an earlier release ended, in a RunUnhandled before the leader proposes a message whose id that run has taken.
  *
- * Invariant: the message that started a run keeps its id once the function was called. Otherwise its repetition would do that work again.
+ * The request id of an unhandled message is *freed*, so that the sender's repeat is not dropped as a duplicate. A run that failed or timed
+ * out also *owes* those messages: it needs attention until it is forked under its workflow id or dismissed (owed.ts). A message is
+ * *unknown* if an earlier leader may have started its work. It keeps its id, and the run owes it however the run ended.
+ *
+ * Invariant: the message that started a run keeps its id once the function was called. Otherwise a repeat would start that work again.
  */
 import { type HistoryLimits, historyLimitStatus } from "../model/base/limits.ts";
 import { rulesOf } from "../model/base/replay-rules.ts";
@@ -43,12 +49,18 @@ function lacksVerdict({ status, flags, cancelRequested }: Ended): boolean {
   return (flags & RUN_FLAGS.freedIds) === 0 && (status !== "completed" || cancelRequested);
 }
 
-/** True if a run was cut short, and may still hold the ids of messages that it has not handled. */
+/**
+ * True if a run was cut short and has no verdict yet, so that ids of unhandled messages may still be taken. False once its deletion has
+ * begun.
+ */
 export function mayHoldUnhandled(run: RunView): boolean {
   return run.firstSeq === 0 && lacksVerdict(run);
 }
 
-/** Adds an ended run to the index of due verdicts, or removes it. Does nothing if it needs no verdict. */
+/**
+ * Adds an ended run to the index `verdict/`, or removes it. Does nothing if the run needs no verdict, or if its replay rules predate the
+ * index: such a run never has the flag `hasMessages`.
+ */
 export function indexDueVerdict(
   run: RunName,
   record: Ended,
@@ -70,6 +82,7 @@ export function applyUnhandled(
   if (!run || Buffer.compare(run.runId, runId) !== 0 || !mayHoldUnhandled(run)) return REPEATED;
   indexDueVerdict(run, run, false, changes);
   const start = copyOf(recordsOf(run, changes)(0)).command;
+  // The message of a start is event 1. The leader includes seq 0 in the ranges if the function was never called.
   const keepsFirst =
     start.type === "RunStart" && firstMessage(start) && !ranges.some(({ from }) => from === 0);
   const unhandled = messagesIn(run, ranges, changes);
@@ -113,7 +126,10 @@ function messagesIn(
   return messages;
 }
 
-/** Turns the acceptance into a rejection, which is not final. A caller that waits for the result learns that the run has ended. */
+/**
+ * Frees a request id by changing its outcome to `closed`. That is a rejection, after which a sender may use its id again. The record is not
+ * deleted, so that a caller that waits for the result learns that the run has ended.
+ */
 function freeId(
   { runNumber, status, forkedTo }: RunView,
   { workflowId, requestId }: RequestRef,
@@ -122,12 +138,16 @@ function freeId(
   const key = requestKey(workflowId, requestId);
   const record = readValue(changes, key, decodeRequestRecord);
   if (record?.kept !== true || record.runNumber !== runNumber) return;
-  // A fork handles an update that was answered with a cancellation under an id of its own.
+  // The id stays taken if the update was answered, as by a cancellation, and the run has been forked since. The fork handles that update
+  // again under a derived id, so the sender's repeat would be handled twice.
   if (forkedTo?.workflowId === workflowId && record.answerSeq !== undefined) return;
   changes.putReadable(key, encodeRequestRecord({ ...record, outcome: "closed", status }));
 }
 
-/** True if an answer refuses the update that came with the run's start. Like any update that is refused on arrival, it can be sent again. */
+/**
+ * True if this answer refuses the update that came with the run's start. Other updates are refused before they take their id, but this one
+ * was accepted before the function could check it. The caller frees its id, so that it too can be sent again.
+ */
 export function refusesFirst(
   run: MachineRun,
   { requestId, outcome }: UpdateCompleted,
@@ -139,7 +159,10 @@ export function refusesFirst(
   return rulesOf(rules).refusesUnknownUpdates && update?.requestId?.join() === requestId.join();
 }
 
-/** True if a run's history has no room for a message. The run then needs attention. */
+/**
+ * True if a run's history has no room for a message. The first refusal also flags the run as needing an operator's attention, unless its
+ * replay rules predate that flag.
+ */
 export function refusesMessage(
   run: MachineRun,
   limits: HistoryLimits,

@@ -14,7 +14,7 @@ import { plannedStartTime } from "./starts.ts";
 
 type Run = RunName & Pick<ActiveRun, "startedAt" | "flags" | "executingSince">;
 
-/** Returns the wait in ms. If the run was still waiting at `last`, its last event or the present, that is all the time until then. */
+/** Returns the wait in ms. `last` is the run's end, or the present for an active run; a run that never started has waited until then. */
 export function waitMsOf(
   run: Run,
   last: Pick<RunEvent, "seq" | "machineTime">,
@@ -24,17 +24,17 @@ export function waitMsOf(
   return Math.max(0, since - run.startedAt);
 }
 
-/** Returns null if the run never started executing. */
+/** Reads from the history the machine time at which the run's wait ended; null if it has not. */
 function readExecutingSince(run: Run, lastSeq: number, state: RowSource): number | null {
   const eventAt = eventsOf(run, lastSeq, state);
   const start = eventAt(0)?.command;
-  // Without its first event the history is being removed, and the wait is unknown.
+  // The first event is missing if the history is being deleted. The wait is then unknown, and is reported as 0.
   if (start?.type !== "RunStart") return run.startedAt;
   const { place, forkedFrom } = start;
   const isDelayed = forkedFrom === undefined && plannedStartTime(start, 0, 0) > 0;
   const isQueued = place !== undefined || (run.flags & RUN_FLAGS.queuedFork) !== 0;
   if (!isQueued && !isDelayed) return run.startedAt;
-  // The copied events of a fork have the wait of another run.
+  // A fork's copied events are skipped, because an Admit or a start timer among them ended the wait of the run that they came from.
   for (let seq = (forkedFrom?.copiedThrough ?? 0) + 1; seq <= lastSeq; seq += 1) {
     const event = eventAt(seq);
     if (event !== undefined && endsWait(event.command)) return event.machineTime;
@@ -46,7 +46,9 @@ function endsWait(command: Command): boolean {
   return command.type === "Admit" || (command.type === "TimerFired" && command.key === START_KEY);
 }
 
-/** Reads events by seq, also those of a packed history, which is one row at `lastSeq`. */
+/**
+ * Returns a function that reads events by seq. A short history may be packed into one row at `lastSeq`, which is tried if a row is missing.
+ */
 function eventsOf(
   run: RunName,
   lastSeq: number,
