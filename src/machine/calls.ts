@@ -25,10 +25,10 @@ import { pause, resume, resumeForCancel } from "./pauses.ts";
 import { admitForCancel } from "./queues.ts";
 import {
   forgetRequest,
-  holdRequest,
   putRequest,
   REQUEST_KINDS,
   requestResult,
+  retainRequest,
 } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { activeStart, appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -45,7 +45,8 @@ export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): Com
   const found = executeCall(entry, changes);
   const request = { machineTime: changes.machineTime, kind, ...found };
   if (first !== undefined) forgetRequest(command, changes);
-  if (found.outcome === "done" && isHeldByRun(command)) holdRequest(command, request, changes);
+  if (found.outcome === "done" && isRetainedWithRun(command))
+    retainRequest(command, request, changes);
   else putRequest(command, request, changes);
   return { type: "call", kind, ...found };
 }
@@ -54,7 +55,7 @@ export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): Com
  * True if the request is stored for as long as its run, not just for the dedupe window. An update needs that because its result comes
  * later, and a call with an id that the sender chose because the sender may repeat it at any time.
  */
-function isHeldByRun(command: CallCommand): boolean {
+function isRetainedWithRun(command: CallCommand): boolean {
   return command.type === "Update" || hasOwnId(command);
 }
 

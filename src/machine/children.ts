@@ -8,8 +8,7 @@
  * unbounded work. The calls are therefore stored in the *outbox*, and the leader applies them a few at a time with Deliver commands.
  */
 
-import type { RunStatusName } from "../model/base/names.ts";
-import { SCHEDULE_FORK, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
+import { type RunStatusName, SCHEDULE_FORK, SCHEDULE_WORKFLOW } from "../model/base/names.ts";
 import {
   type ChildEnded,
   INHERITED_CHILD_PREFIX,

@@ -9,8 +9,7 @@
  */
 
 import { LEVELS } from "../model/base/levels.ts";
-import type { RunStatusName } from "../model/base/names.ts";
-import { NAME_BYTES_MAX, utf8Size } from "../model/base/names.ts";
+import { NAME_BYTES_MAX, type RunStatusName, utf8Size } from "../model/base/names.ts";
 import { rulesAt } from "../model/base/replay-rules.ts";
 import type { Command, Failure, RunStart } from "../model/commands/command.ts";
 import { decodeFailureHandler, encodeFailureHandler } from "../model/commands/failure-handler.ts";

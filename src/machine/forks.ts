@@ -43,7 +43,13 @@ import { linkToSchedule } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
 import { awaitChild, keepSettled, markOpenSaga, takeOverAttempts } from "./operations.ts";
 import { debtOf, divideOwed, indexOwing, supersede } from "./owed.ts";
-import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
+import {
+  forgetRequest,
+  moveRequest,
+  putRequest,
+  requestResult,
+  retainRequest,
+} from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
 import { findRun, type RunView, readHead, recordsOf } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
@@ -309,10 +315,10 @@ class Fork {
     const isSameId = from.workflowId === run.workflowId;
     const { workflowId, runNumber } = run;
     const { machineTime } = changes;
-    const hold = (kind: "signal" | "update", requestId: Uint8Array): void => {
+    const retain = (kind: "signal" | "update", requestId: Uint8Array): void => {
       const request = { machineTime, kind, outcome: "done", runNumber, status: null } as const;
       forgetRequest({ workflowId, requestId }, changes);
-      holdRequest({ workflowId, requestId }, request, changes);
+      retainRequest({ workflowId, requestId }, request, changes);
     };
     const key = requestKey(workflowId, command.requestId);
     const known = readValue(changes, key, decodeRequestRecord);
@@ -320,8 +326,8 @@ class Fork {
       if (!isSameId) return event;
       // If the source never handled this signal, its id was freed. The fork will handle it, so it takes the id again: otherwise the
       // sender's repeat would be handled a second time.
-      const mayHold = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
-      if (mayHold && known?.outcome !== "done") hold("signal", command.requestId);
+      const mayRetain = command.keepId && this.#command.start.forkedFrom.inherited !== undefined;
+      if (mayRetain && known?.outcome !== "done") retain("signal", command.requestId);
       else moveRequest(command, { from, to: run }, changes);
       return event;
     }
@@ -335,7 +341,7 @@ class Fork {
     const isFree = known?.outcome !== "done" && (from.flags & RUN_FLAGS.freedIds) !== 0;
     const keepsId = known === undefined || (isSameId && (isFree || this.#repairs(known)));
     const requestId = keepsId ? command.requestId : mixed(command.requestId, run.runId);
-    hold("update", requestId);
+    retain("update", requestId);
     if (keepsId) return event;
     this.#inheritId(run, command.requestId);
     const { machineTime: sentAt } = decodeHistoryRecord(event.record);
@@ -361,7 +367,7 @@ class Fork {
     if (isCopy && answerSeq <= copiedThrough && known.answerSeq !== answerSeq) return;
     const moved = isCopy ? { runNumber, answerSeq, heldBy: undefined } : { heldBy: runNumber };
     forgetRequest({ workflowId, requestId }, changes);
-    holdRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
+    retainRequest({ workflowId, requestId }, { ...known, ...moved }, changes);
   }
 
   /**

@@ -51,12 +51,12 @@ import type { StateReader } from "../model/state/state-reader.ts";
 import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { decodeBatch } from "../model/wire/batch.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
-import type { TroubledRuns } from "./active-runs.ts";
 import {
   ActiveRuns,
   type MachineRun,
   type NewRun,
   type PendingOperation,
+  type TroubledRuns,
   type WorkflowInUse,
 } from "./active-runs.ts";
 import { attributesOf } from "./attributes.ts";
@@ -74,8 +74,7 @@ import { applyFork } from "./forks.ts";
 import { applyMemberChange, readMembers, readPublished } from "./members.ts";
 import { applyDeliver } from "./outbox.ts";
 import { applyToRun, isOwn } from "./own-commands.ts";
-import type { Queues } from "./queues.ts";
-import { applyAdmit, applyQueueSet } from "./queues.ts";
+import { applyAdmit, applyQueueSet, type Queues } from "./queues.ts";
 import { type RequestName, type RequestRef, requestResult } from "./requests.ts";
 import { applyDelete, applyDismiss, applyRetire } from "./retention.ts";
 import type { Entry } from "./run-events.ts";

@@ -20,8 +20,7 @@ import {
   type TimerFired,
   type UpdateCompleted,
 } from "../model/commands/command.ts";
-import type { RunFlag } from "../model/run-record.ts";
-import { RUN_FLAGS } from "../model/run-record.ts";
+import { RUN_FLAGS, type RunFlag } from "../model/run-record.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";

@@ -61,7 +61,7 @@ export function putRequest(
 }
 
 /** Stores the outcome of a request and retains it with the active run of its workflow id. It is indexed by that run instead of by time. */
-export function holdRequest(
+export function retainRequest(
   { workflowId, requestId }: RequestRef,
   record: RequestRecord,
   changes: BatchChanges,
@@ -102,7 +102,7 @@ export function moveRequest(
     return;
   }
   changes.remove(heldKey(from, requestId));
-  holdRequest(command, moved, changes);
+  retainRequest(command, moved, changes);
 }
 
 /** Deletes a request if it is stored. */

@@ -136,8 +136,8 @@ export class RetentionPlan {
   /** The runs of `#ended`, read from the state after the last stage. */
   #selected: SelectedRun[] | null = null;
   readonly #kept: KeptRun[] = [];
-  readonly #held: HeldRequests[] = [];
-  #heldCount = 0;
+  readonly #retained: HeldRequests[] = [];
+  #retainedCount = 0;
 
   constructor(input: RetentionInput) {
     this.#input = input;
@@ -150,7 +150,7 @@ export class RetentionPlan {
       const scan = stage === undefined ? null : this.#scanOf(stage);
       if (scan !== null) return scan;
     }
-    return this.#scanOfHeld();
+    return this.#scanOfRetained();
   }
 
   /** Consumes the rows of the scan that `nextScan` last returned. */
@@ -158,7 +158,7 @@ export class RetentionPlan {
     const { state } = this.#input;
     const stage = STAGES[this.#stage];
     if (stage === undefined) {
-      this.#takeHeld(rows);
+      this.#addRetained(rows);
       return;
     }
     this.#stage += 1;
@@ -188,7 +188,7 @@ export class RetentionPlan {
       const isGone = part.retired.throughSeq === run.endSeq;
       if (isGone && run.expiresAt > this.#input.machineTime) this.early.push(run);
     }
-    const [held, kept] = [this.#held, this.#kept];
+    const [held, kept] = [this.#retained, this.#kept];
     if (runs.length + held.length + kept.length + this.#requests.length === 0) return null;
     const requests = this.#requests.map(({ workflowId, requestId }) => ({ workflowId, requestId }));
     const before = Math.max(0, this.#requestsBefore);
@@ -199,9 +199,9 @@ export class RetentionPlan {
   /**
    * Returns the scan for the requests that are retained with the next selected run; null if there is no such run, or the command is full.
    */
-  #scanOfHeld(): RetentionScan | null {
+  #scanOfRetained(): RetentionScan | null {
     this.#selected ??= [...this.#ended].flatMap((key) => this.#selectedRun(key) ?? []);
-    const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
+    const capacity = RETIRE_REQUESTS_MAX - this.#retainedCount;
     const next = this.#selected.find(({ holdsRequests }) => holdsRequests);
     // One extra row shows whether more remain.
     return next === undefined || capacity === 0
@@ -209,18 +209,18 @@ export class RetentionPlan {
       : { range: heldOf(next), limit: capacity + 1 };
   }
 
-  #takeHeld(rows: readonly StateRow[]): void {
+  #addRetained(rows: readonly StateRow[]): void {
     const { state } = this.#input;
     const run = this.#selected?.find(({ holdsRequests }) => holdsRequests);
     invariant(run !== undefined, "requests were scanned without a run");
-    const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
+    const capacity = RETIRE_REQUESTS_MAX - this.#retainedCount;
     const requestIds = rows
       .slice(0, capacity)
       .map((row) => readRow(state, row, ({ key }) => parseHeldKey(key)));
-    this.#heldCount += requestIds.length;
+    this.#retainedCount += requestIds.length;
     run.holdsRequests = rows.length > capacity;
     const { workflowId, runNumber, runId } = run;
-    if (requestIds.length > 0) this.#held.push({ workflowId, runNumber, runId, requestIds });
+    if (requestIds.length > 0) this.#retained.push({ workflowId, runNumber, runId, requestIds });
   }
 
   #scanOf(stage: Stage): RetentionScan | null {
@@ -317,7 +317,7 @@ export function applyRetire(
     const record = endedRecord(run, changes);
     if (record && isWhole(record)) setRetention(run, record, run.retentionMs || null, changes);
   }
-  for (const requestsOfRun of held ?? []) retireHeld(requestsOfRun, changes);
+  for (const requestsOfRun of held ?? []) retireRetained(requestsOfRun, changes);
   const left = rowsOfOneRetire();
   const retired = runs.filter((run) => retireRun(run, left, changes)).map(nameOf);
   for (const request of requests) retireRequest(request, requestsBefore, changes);
@@ -359,7 +359,7 @@ export function applyDelete(command: RunDelete, changes: BatchChanges): CommandR
     const head = readHead(changes, run.workflowId);
     if (head.runNumber === run.runNumber)
       changes.putReadable(headKey(run.workflowId), encodeHead({ ...head, isNewestDeleted: true }));
-    retireHeld({ ...command, requestIds: command.held }, changes);
+    retireRetained({ ...command, requestIds: command.held }, changes);
     const { firstSeq: fromSeq } = record;
     const part = { ...command, fromSeq, throughSeq: fromSeq + DELETE_ROWS_MAX - 1 };
     if (command.holdsMore === true || !retireRun(part, rowsOfOneRetire(), changes)) return APPLIED;
@@ -461,7 +461,8 @@ function endedRecord(
 ): (RunRecord & { readonly closedAt: number }) | undefined {
   const record = readValue(changes, runKey(command), decodeRunRecord);
   if (record === undefined || record.closedAt === null) return undefined;
-  return isSame(record.runId, command.runId) ? { ...record, closedAt: record.closedAt } : undefined;
+  if (Buffer.compare(record.runId, command.runId) !== 0) return undefined;
+  return { ...record, closedAt: record.closedAt };
 }
 
 /** Stores the request, so that a repeat does not reach a later run of the workflow id. */
@@ -477,16 +478,14 @@ function recordDone(command: RunDelete | RunDismiss, changes: BatchChanges): voi
 
 /** Deletes one part of an ended run. Returns true if that was the last part, so that the run is gone. */
 function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): boolean {
-  const record = readValue(changes, runKey(retired), decodeRunRecord);
+  const record = endedRecord(retired, changes);
   if (record === undefined) return false;
-  if (record.status === "running" || !isSame(record.runId, retired.runId)) return false;
   // Deleting a part out of order would orphan rows.
   if (retired.fromSeq !== record.firstSeq) return false;
   const { workflowId, runNumber } = retired;
   // Streams are deleted first, a bounded number of rows at a time. The leader selects the run again while any remain.
   if (!forgetStreams({ workflowId, runNumber, flags: record.flags }, left, changes)) return false;
-  const { closedAt, endSeq } = record;
-  invariant(closedAt !== null, () => `${retired.workflowId} has ended without a time`);
+  const { endSeq } = record;
   invariant(endSeq !== null, () => `${retired.workflowId} has ended without a last event`);
   // A short history is packed into one row under the key of its last event, so only that key is deleted.
   const fromSeq = record.isPacked ? endSeq : retired.fromSeq;
@@ -496,7 +495,7 @@ function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): 
     changes.putReadable(runKey(retired), encodeRunRecord({ ...record, firstSeq: through + 1 }));
     return false;
   }
-  forget(retired, { ...record, closedAt }, changes);
+  forget(retired, record, changes);
   return true;
 }
 
@@ -526,10 +525,9 @@ function forget(
 }
 
 /** Deletes requests that are retained with a run. This must precede the run's last part, because they are found only through the run. */
-function retireHeld(held: HeldRequests, changes: BatchChanges): void {
-  const { workflowId, runNumber, runId, requestIds } = held;
-  const run = readValue(changes, runKey(held), decodeRunRecord);
-  if (run === undefined || run.status === "running" || !isSame(run.runId, runId)) return;
+function retireRetained(retained: HeldRequests, changes: BatchChanges): void {
+  const { workflowId, runNumber, requestIds } = retained;
+  if (endedRecord(retained, changes) === undefined) return;
   for (const requestId of requestIds) {
     const key = requestKey(workflowId, requestId);
     const record = readValue(changes, key, decodeRequestRecord);
@@ -547,8 +545,4 @@ function retireRequest(request: RetiredRequest, before: number, changes: BatchCh
 
 function nameOf({ workflowId, runNumber }: RunName): RunName {
   return { workflowId, runNumber };
-}
-
-function isSame(one: Uint8Array, other: Uint8Array): boolean {
-  return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }

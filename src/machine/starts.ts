@@ -55,11 +55,11 @@ import { pause } from "./pauses.ts";
 import { keepQueueSlot } from "./queues.ts";
 import {
   forgetRequest,
-  holdRequest,
   moveRequest,
   putRequest,
   REQUEST_KINDS,
   requestResult,
+  retainRequest,
 } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import {
@@ -474,7 +474,7 @@ function deliver(
   // The id may still be stored with an earlier rejection. That record is deleted first, so that its index row is not orphaned.
   forgetRequest(message, changes);
   const kind = REQUEST_KINDS[message.type];
-  holdRequest(message, { machineTime, kind, outcome: "done", runNumber, status: null }, changes);
+  retainRequest(message, { machineTime, kind, outcome: "done", runNumber, status: null }, changes);
 }
 
 // Fences are permanent rows between the statuses in the status index. A LevelDB scan detects the end of its range only at the next existing

@@ -37,8 +37,7 @@ import type { RunName } from "../model/state/state-keys.ts";
 import { type RowSource, readValue } from "../model/state/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
-import type { BatchChanges } from "./batch-changes.ts";
-import { APPLIED, NOT_REACHED, REPEATED } from "./batch-changes.ts";
+import { APPLIED, type BatchChanges, NOT_REACHED, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { putRunRecord } from "./run-events.ts";
 
