@@ -474,6 +474,7 @@ export class TroubledRuns {
     else if (before?.key === DEAD_LETTERS_KEY) this.dead.delete(run);
     if (now?.progress?.isParked !== before?.progress?.isParked) {
       const count = (this.parked.get(run) ?? 0) + (now?.progress?.isParked ? 1 : -1);
+      invariant(count >= 0, "a step was unparked that was not counted as parked");
       if (count === 0) this.parked.delete(run);
       else this.parked.set(run, count);
     }

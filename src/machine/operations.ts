@@ -253,7 +253,9 @@ export function takeOverAttempts(
   failed: readonly StepAttemptFailed[],
   changes: BatchChanges,
 ): void {
-  const { key, attempt, failure } = failed.at(-1) as StepAttemptFailed;
+  const last = failed.at(-1);
+  invariant(last !== undefined, "a step to take over must have a failed attempt");
+  const { key, attempt, failure } = last;
   const isInDoubt = failed.some(({ parking }) => parking?.isOutcomeUnknown);
   const progress = betweenAttempts(
     false,

@@ -177,9 +177,10 @@ export class RetentionPlan {
 
   /** Returns the command to propose, or null if there is nothing to delete. */
   command(): Retire | null {
+    invariant(this.#selected !== null, "a Retire was built before its runs were scanned");
     const runs: RetiredRun[] = [];
     let rowsLeft = RETIRE_ROWS_MAX;
-    for (const run of this.#selected ?? []) {
+    for (const run of this.#selected) {
       // The run waits for a later command if this one has no room for its rows, or for all of its requests, which must be deleted first.
       if (run.holdsRequests || rowsLeft === 0) continue;
       const part = partOf(run, rowsLeft);
