@@ -4,9 +4,6 @@
  *
  * A million runs may be sleeping, so each must be small: the run id is stored as a string, values common to many runs are shared, and the
  * map of pending operations is allocated only when needed.
- *
- * A run *owes* what it has left undone and an operator should know about, such as a compensation that failed (owed.ts). A *parked* step has
- * run out of attempts and waits for an operator (parked.ts).
  */
 
 import {

@@ -4,8 +4,7 @@
  * Effects notify the engine of state changes and carry no decisions. A node that misses them (at startup, or by installing a snapshot)
  * reads the state instead.
  *
- * A step's attempt is *interrupted* if its leader died or was deposed before the attempt ended. A *parked* step has run out of attempts and
- * waits for an operator.
+ * A step's attempt is *interrupted* if its leader died or was deposed before the attempt ended.
  */
 
 import type { HistorySize } from "../model/base/limits.ts";

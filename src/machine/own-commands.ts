@@ -213,7 +213,8 @@ function close(run: MachineRun, changes: BatchChanges, flag: RunFlag = "closing"
  * 2. A message is applied first, and its sender is told that it was accepted.
  * 3. The end is ignored here. The leader proposes an end again once the run has consumed the message.
  *
- * From 3 on the run rejects messages, so that a steady flow of them cannot keep it from ending.
+ * From 3 on the run rejects messages, so that a steady flow of them cannot keep it from ending. A continuation needs none of
+ * this, because it carries such a message over to the next run.
  */
 function endByFunction(
   run: MachineRun,

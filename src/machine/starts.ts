@@ -2,8 +2,7 @@
  * Applies RunStart by the policies of start-policy.ts and writes the rows of a new run. Includes debounce, continue-as-new,
  * signal-with-start, update-with-start and the fences of the status index.
  *
- * The *head* of a workflow id is the row that has the number of its newest run. A debounced start *joins* a run that still waits to start,
- * instead of creating one.
+ * A debounced start *joins* a run that still waits to start, instead of creating one.
  *
  * Several branches depend on replay rules (`rulesOf`), for one reason. During an upgrade, nodes of an earlier release apply the same log,
  * and all nodes must write the same rows. A start gets newer rules only once every member supports them, so it is safe to apply it in a
