@@ -7,7 +7,8 @@
  * 3. A Resume, if any were copied. It ends a copied pause, and attempts and timeouts of pending operations count from there.
  * 4. The *kept* events: messages and outcomes from after the fork point that the plan has chosen, so that they are not lost or repeated.
  *
- * A queued fork stops after the copied events until it is admitted.
+ * A queued fork stops after the copied events until it is admitted. Forks are frozen: a new corner case is refused, not
+ * handled (docs/internals/adr/0012-forks-are-frozen.md).
  *
  * The fork also takes over the request ids of its messages, which deduplicate repeats, and its share of what the source *owes*: failed
  * compensations, steps given up with an unknown outcome, and unhandled messages (owed.ts). A request id is *freed* if its run ended without
