@@ -152,17 +152,17 @@ async function verdictOf(
     return {
       outcome: "blocked",
       reason: blockReason(error),
-      location: locationOf(executor.lastCall),
+      location: locationOf(executor.inspector.lastCall),
     };
   }
   for (const key of run.pending)
-    if (!executor.operations.isCreated(key)) executor.throws?.reopenFor(key);
-  const thrown = executor.throws?.first;
+    if (!executor.operations.isCreated(key)) executor.call.throws?.reopenFor(key);
+  const thrown = executor.call.throws?.first;
   if (thrown !== undefined && hasGotFurther(executor, run))
     return thrownVerdict(executor, thrown.error, `waits for ${listed(run.pending)}`);
   const reason = divergence(executor, run, isOfGraph);
   if (reason !== null)
-    return { outcome: "diverges", reason, location: locationOf(executor.lastCall) };
+    return { outcome: "diverges", reason, location: locationOf(executor.inspector.lastCall) };
   const [mismatch] = mismatches;
   if (mismatch === undefined) return SAME;
   const { key, path, difference } = mismatch;
@@ -177,19 +177,20 @@ async function verdictOf(
 /** True if the run waits for something that a function with an open throw has not reached. */
 function hasGotFurther(executor: RunExecutor, run: SourceRun): boolean {
   const { pending, isComplete, uncancelled = [] } = run;
-  const { operations, fork, ending, isPaused } = executor;
+  const { operations, call, pause } = executor;
+  const { fork, ending } = call;
   if (pending.some((key) => !operations.isCreated(key) && fork?.holds(key) !== true)) return true;
-  if (!isComplete || isPaused || pending.length === 0) return false;
+  if (!isComplete || pause.stopsSteps || pending.length === 0) return false;
   if (uncancelled.some((key) => operations.cancelledChildren?.has(key))) return true;
   const isNew = ({ key }: { key: string }): boolean =>
     compensatedSaga(key) !== undefined && !pending.includes(key);
-  return ending?.type === "RunFail" || [...executor.pending()].some(isNew);
+  return ending?.type === "RunFail" || [...operations.pending()].some(isNew);
 }
 
-function thrownVerdict({ lastCall }: RunExecutor, error: unknown, expected: string): Verdict {
+function thrownVerdict({ inspector }: RunExecutor, error: unknown, expected: string): Verdict {
   const { text, location } = describeThrown(error);
   const reason = `${expected}, but the code throws ${text}`;
-  return { outcome: "blocked", reason, location: locationOf(location ?? lastCall) };
+  return { outcome: "blocked", reason, location: locationOf(location ?? inspector.lastCall) };
 }
 
 function blockReason(error: unknown): string {
@@ -205,12 +206,13 @@ function blockReason(error: unknown): string {
 /** Compares what the run waits for with what the replayed function waits for. Operations that have not ended are in no history. */
 function divergence(executor: RunExecutor, run: SourceRun, isOfGraph: boolean): string | null {
   if (executor.state === "closed") return null;
-  const { ending, operations } = executor;
+  const { operations } = executor;
+  const { ending } = executor.call;
   const known = new Set(run.pending);
   // A node does not list the waits of a graph's interpreter.
   const isKnown = (key: string): boolean =>
     known.has(key) || (isOfGraph && INTERPRETER_WAIT.test(key));
-  const added = Array.from(executor.pending(), ({ key }) => key).filter((key) => !isKnown(key));
+  const added = Array.from(operations.pending(), ({ key }) => key).filter((key) => !isKnown(key));
   const dropped = run.pending.filter((key) => !operations.isCreated(key));
   const ends = `the code ${ending?.type === "RunFail" ? "fails" : "ends"} the run`;
   if (dropped.length > 0) {

@@ -175,7 +175,7 @@ function checkEnd(executor: RunExecutor, last: RunEvent): void {
     throw new NonDeterminismError({
       workflowId,
       expectedKey: type,
-      createdKeys: Array.from(executor.pending(), ({ key }) => key),
+      createdKeys: Array.from(executor.operations.pending(), ({ key }) => key),
       historyIndex: last.seq,
       definition: `${workflowName} version ${workflowVersion}`,
     });

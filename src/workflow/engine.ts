@@ -298,8 +298,8 @@ export class WorkflowEngine implements ExecutorOwner {
       slot.progress.elected(slot.run);
       if (executor === null) continue;
       // The answer to the marker is now for this node to decide and record.
-      if (executor.isGuessing) this.#cachedRuns.replay(slot, executor);
-      else if (!executor.checkThrows())
+      if (executor.patches?.isGuessing) this.#cachedRuns.replay(slot, executor);
+      else if (!executor.call.throws?.maybeBlock())
         this.#stepTurn(slot, () => this.#dispatcher.maybeDispatch(slot, executor));
     }
     this.#cachedRuns.replayNext();
@@ -330,7 +330,7 @@ export class WorkflowEngine implements ExecutorOwner {
       if (executor === null) continue;
       slot.progress.becomeFollowing();
       // The next leader may answer the marker differently.
-      if (executor.hasUnrecordedPatch) this.#cachedRuns.replay(slot, executor);
+      if (executor.patches?.hasUnrecorded) this.#cachedRuns.replay(slot, executor);
     }
   }
 
@@ -395,7 +395,7 @@ export class WorkflowEngine implements ExecutorOwner {
     this.progress.turnCount += 1;
     this.#dispatcher.calledKeys.clear();
     this.#dispatcher.turned(slot, executor, work);
-    if (executor.hasResumed) slot.resumeFromPause();
+    if (executor.pause.hasResumed) slot.resumeFromPause();
     this.assigned?.turned(slot, work);
     this.#cachedRuns.maybeReplay(slot, executor);
     // A run that is being replayed settles only when its new executor has caught up.
@@ -464,6 +464,10 @@ export class WorkflowEngine implements ExecutorOwner {
     if (slot !== undefined) slot.metadata = metadata;
   }
 
+  hasToCleanUp({ run }: RunExecutor): boolean {
+    return this.#slots.get(run)?.term.hasToCleanUp === true;
+  }
+
   hasClosures(executor: RunExecutor): boolean {
     return (this.#slots.get(executor.run)?.closures ?? 0) > 0;
   }
@@ -525,7 +529,7 @@ export class WorkflowEngine implements ExecutorOwner {
   #settled(slot: RunSlot): void {
     if (slot.evictedSteps !== null && slot.isSettled()) {
       // Steps that wait for the record of a marker keep their places.
-      const isDeciding = slot.executor?.isIdle && slot.executor.lead.waitsFor === "decision";
+      const isDeciding = slot.executor?.isIdle && slot.term.waitsFor === "decision";
       if (!isDeciding || slot.isPaused) this.#dispatcher.backlog.remove(slot);
     }
     if (slot.onSettled !== null) slot.notifySettled(({ through }) => slot.isSettled(through));

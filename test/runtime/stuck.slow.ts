@@ -271,7 +271,7 @@ test("a run is identified although the line before its own was truncated", async
   await writeFile(suspectsPath, cut);
   const watch = watchTurns(suspectsPath);
   const run = { workflowId: "spins", runNumber: 1 };
-  watch.started({ run, watchId: 0 });
+  watch.started(run, 0);
   while (!readFileSync(suspectsPath, "utf8").slice(cut.length).trimStart().endsWith("\n"));
   watch.ended();
   await watch.close();
@@ -288,11 +288,11 @@ test("the report names the right run, however many others have had turns", async
     watchId: 0,
   }));
   for (const turn of turns) {
-    watch.started(turn);
+    turn.watchId = watch.started(turn.run, 0);
     watch.ended();
   }
   const spins = turns[1500] as (typeof turns)[number];
-  watch.started(spins);
+  watch.started(spins.run, spins.watchId);
   // The file is created before its line is written.
   while (!existsSync(suspectsPath) || statSync(suspectsPath).size === 0);
   watch.ended();

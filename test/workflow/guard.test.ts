@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunName } from "../../src/model/state/state-keys.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
-import type { RunGuard, WatchedTurns } from "../../src/workflow/execution/run-guard.ts";
+import type { RunGuard } from "../../src/workflow/execution/run-guard.ts";
 import { Harness } from "./harness.ts";
 
 class RecordingGuard implements RunGuard {
@@ -22,9 +22,10 @@ class RecordingGuard implements RunGuard {
     this.isRecovering = options.isRecovering ?? false;
   }
 
-  turnStarted({ run }: WatchedTurns): void {
+  turnStarted(run: RunName): number {
     expect(this.inTurn).toBeNull();
     this.inTurn = run.workflowId;
+    return 0;
   }
 
   turnEnded(): void {

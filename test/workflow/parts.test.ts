@@ -26,8 +26,6 @@ describe("TurnQueue", () => {
     const log: string[] = [];
     const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
     const taker = (name: string): TurnTaker => ({
-      run: { workflowId: name, runNumber: 1 },
-      watchId: 0,
       turn: () => {
         log.push(`${name} turn`);
         expect(turns.current).not.toBeNull();
@@ -49,8 +47,6 @@ describe("TurnQueue", () => {
     };
     const isOver = new Promise<void>((resolve) => {
       turns.enqueue({
-        run: { workflowId: "a", runNumber: 1 },
-        watchId: 0,
         turn: () => {
           // Due timers are called after the immediates.
           setTimeout(() => {
@@ -76,8 +72,6 @@ describe("TurnQueue", () => {
     const taker = (name: string, rounds: number): TurnTaker => {
       let left = rounds;
       const self: TurnTaker = {
-        run: { workflowId: name, runNumber: 1 },
-        watchId: 0,
         turn: () => {
           scheduler.time += 2;
           log.push(name);
@@ -105,8 +99,7 @@ describe("TurnQueue", () => {
       const order: number[] = [];
       for (let runNumber = 0; runNumber < count; runNumber += 1) {
         const turn = (): void => void (scheduler.time += 0.05);
-        const run = { workflowId: "r", runNumber };
-        turns.enqueue({ run, watchId: 0, turn, drained: () => order.push(runNumber) });
+        turns.enqueue({ turn, drained: () => order.push(runNumber) });
       }
       while (scheduler.iterate());
       expect(order).toEqual(Array.from({ length: count }, (_, at) => at));
@@ -125,16 +118,13 @@ describe("TurnQueue", () => {
       onError: (e) => errors.push(e),
     });
     const drained: string[] = [];
-    const run = { workflowId: "r", runNumber: 1 };
     turns.enqueue({
-      run,
-      watchId: 0,
       turn: () => {
         throw new Error("broken");
       },
       drained: () => drained.push("a"),
     });
-    turns.enqueue({ run, watchId: 0, turn: () => drained.push("b"), drained: () => {} });
+    turns.enqueue({ turn: () => drained.push("b"), drained: () => {} });
     while (scheduler.iterate());
     expect(errors).toHaveLength(1);
     expect(drained).not.toContain("b");

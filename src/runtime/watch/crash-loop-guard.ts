@@ -17,7 +17,7 @@ import { clearTimeout, setTimeout } from "node:timers";
 import type { RunName } from "../../model/state/state-keys.ts";
 import { whileHeldSync } from "../../util/files.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { RunGuard, WatchedTurns } from "../../workflow/execution/run-guard.ts";
+import type { RunGuard } from "../../workflow/execution/run-guard.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
 
 /** Options of a NodeGuard. */
@@ -84,8 +84,8 @@ export class NodeGuard implements RunGuard {
     return this.#records.isRecovering;
   }
 
-  turnStarted(turns: WatchedTurns): void {
-    this.#watch.started(turns);
+  turnStarted(run: RunName, watchId: number): number {
+    return this.#watch.started(run, watchId);
   }
 
   turnEnded(): void {

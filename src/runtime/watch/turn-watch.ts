@@ -8,8 +8,8 @@
 import { clearInterval, setInterval } from "node:timers";
 import { Worker } from "node:worker_threads";
 import { NAME_BYTES_MAX } from "../../model/base/limits.ts";
+import type { RunName } from "../../model/state/state-keys.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { standardError } from "../options/logging.ts";
 
 export interface TurnWatchOptions {
@@ -113,15 +113,16 @@ export class TurnWatch {
     return this.#cells[LAYOUT.inspected] !== 0;
   }
 
-  /** Called when a turn of a run starts. */
-  started(turns: WatchedTurns): void {
+  /** Called when a turn of a run starts. Returns the `watchId` for its next turn; that of the first is 0. */
+  started(run: RunName, watchId: number): number {
     const cells = this.#cells;
-    const { watchId } = turns;
-    if (watchId === 0 || this.#owners[watchId % SLOTS] !== watchId) this.#write(turns);
-    cells[LAYOUT.place] = turns.watchId % SLOTS;
+    const isWritten = watchId !== 0 && this.#owners[watchId % SLOTS] === watchId;
+    const id = isWritten ? watchId : this.#write(run);
+    cells[LAYOUT.place] = id % SLOTS;
     this.#turn = this.#turn === TURN_MAX ? 1 : this.#turn + 1;
     this.#isInTurn = true;
     Atomics.store(cells, LAYOUT.turn, this.#turn);
+    return id;
   }
 
   get isInTurn(): boolean {
@@ -150,10 +151,8 @@ export class TurnWatch {
     this.#onReturned();
   }
 
-  #write(turns: WatchedTurns): void {
-    const { workflowId, runNumber } = turns.run;
+  #write({ workflowId, runNumber }: RunName): number {
     this.#lastId += 1;
-    turns.watchId = this.#lastId;
     const slot = this.#lastId % SLOTS;
     this.#owners[slot] = this.#lastId;
     const names = this.#names;
@@ -163,6 +162,7 @@ export class TurnWatch {
     names[from + 1] = runNumber % WORD;
     names[from + 2] = Math.floor(runNumber / WORD);
     for (let at = 0; at < length; at += 1) names[from + 3 + at] = workflowId.charCodeAt(at);
+    return this.#lastId;
   }
 }
 

@@ -81,7 +81,7 @@ export class AppliedEffects {
       case "timerSet":
         this.#dispatcher.timerSet(run, effect);
         // The function of a follower may have thrown before the leader got here.
-        this.#slots.get(run)?.executor?.checkThrows();
+        this.#slots.get(run)?.executor?.call.throws?.maybeBlock();
         return;
       case "timerRemoved":
         this.#dispatcher.timerRemoved();
@@ -90,7 +90,7 @@ export class AppliedEffects {
         this.#ended(effect);
         return;
       case "runParked":
-        this.#slots.get(run)?.executor?.checkThrows();
+        this.#slots.get(run)?.executor?.call.throws?.maybeBlock();
         this.#slots.maybeSleep(this.#slots.get(run));
         return;
       case "attemptStarted":

@@ -194,7 +194,7 @@ export class CachedRuns {
   retry(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
     if (slot.executor?.state !== "blocked") return;
-    dropExecutor(slot);
+    slot.dropExecutor();
     slot.progress.becomeDropped(null);
     this.hydrate(slot);
   }
@@ -268,7 +268,7 @@ export class CachedRuns {
 
   /** With `replay: "always"`, discards the executor and replays the whole history. */
   maybeReplay(slot: RunSlot, executor: RunExecutor): void {
-    if (this.#options.settings.replay !== "always" || executor.ending !== null) return;
+    if (this.#options.settings.replay !== "always" || executor.call.ending !== null) return;
     if (executor.state !== "idle" || executor.consumedThrough <= slot.progress.hydratedThrough)
       return;
     this.replay(slot, executor);
@@ -277,7 +277,7 @@ export class CachedRuns {
   /** Discards the executor and replays the whole history. */
   replay(slot: RunSlot, executor: RunExecutor): void {
     const logFrom = executor.consumedThrough + 1;
-    dropExecutor(slot);
+    slot.dropExecutor();
     slot.progress.becomeDropped(logFrom);
     this.hydrate(slot);
   }
@@ -299,7 +299,7 @@ export class CachedRuns {
     for (const slot of slots) {
       this.#eviction.left(slot);
       this.#woken.left(slot);
-      dropExecutor(slot);
+      slot.dropExecutor();
       slot.progress.becomeDropped(null);
     }
   }
@@ -323,14 +323,14 @@ export class CachedRuns {
 
   #isAnchored(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
-    if (slot.executor?.isGuessing === true) return false;
+    if (slot.executor?.patches?.isGuessing === true) return false;
     return isAnchored(slot, { now: log.machineTimeNow(), runs });
   }
 
   /** True if the run is anchored, apart from steps that wait for a worker, or waits for the record of a marker, which may never come. */
   #mayEvict(slot: RunSlot): boolean {
     const { log, runs } = this.#options;
-    if (slot.executor?.isGuessing === true)
+    if (slot.executor?.patches?.isGuessing === true)
       return slot.closures === 0 && slot.executor.state === "idle";
     return isAnchored(slot, { now: log.machineTimeNow(), runs, isOnlyQueued: this.#isOnlyQueued });
   }
@@ -346,9 +346,9 @@ export class CachedRuns {
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
     const seq = run.pauseSeq ?? run.lastSeq;
-    const isFailing = executor.throws?.isUnrecorded === true;
+    const isFailing = executor.call.throws?.isUnrecorded === true;
     if (isBacklog) dispatcher.backlog.add(slot);
-    dropExecutor(slot);
+    slot.dropExecutor();
     if (isBacklog) slot.progress.becomeBacklog();
     else slot.progress.becomeEvicted(seq);
     for (const task of slot.tasks.values()) task.abandon(EVICTED);
@@ -371,12 +371,6 @@ function waitsForMemory(slot: RunSlot): boolean {
   const steps = [...evictedStepsOf(slot)];
   const isQueued = steps.length > 0 && steps.every(({ placement }) => placement.isWaiting);
   return slot.progress.state === "backlog" && (slot.isWoken || !isQueued);
-}
-
-function dropExecutor(slot: RunSlot): void {
-  const { executor } = slot;
-  slot.executor = null;
-  executor?.drop();
 }
 
 /** A request to read one history. */

@@ -210,13 +210,13 @@ export function isAnchored(slot: RunSlot, { now, runs, isOnlyQueued }: AnchorOpt
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
   // New events wait in the history, and everything else starts when the run resumes.
-  if (executor.defersEvents) return [...slot.tasks.values()].every((task) => task.isIdle);
+  if (executor.pause.defersEvents) return [...slot.tasks.values()].every((task) => task.isIdle);
   // The leader ends such a run without a further event, but not while the cluster is held.
   const isClosing = run.is("closing") || executor.call.isCalledLate;
   if (isClosing && waitsForSignalsOnly(executor)) return false;
   // No event follows an adoption.
   if (hasUnadopted(run)) return false;
-  for (const operation of executor.pending()) {
+  for (const operation of executor.operations.pending()) {
     const { key, work, stoppedBy } = operation;
     if (!WORK_KINDS[work.type].hasTask) continue;
     if (stoppedBy === null && isOnlyQueued?.(slot, operation) === true) continue;

@@ -121,8 +121,9 @@ export class RunStatusReader {
   pendingKeys(run: RunName): readonly string[] {
     const slot = this.#slots.get(run);
     // A guess shows nothing; the caller still has the operations in the state.
-    if (slot?.executor?.isGuessing === true) return [];
-    const pending: Iterable<{ key: string }> = slot?.executor?.pending() ?? evictedStepsOf(slot);
+    if (slot?.executor?.patches?.isGuessing === true) return [];
+    const pending: Iterable<{ key: string }> =
+      slot?.executor?.operations.pending() ?? evictedStepsOf(slot);
     return Array.from(pending, ({ key }) => key);
   }
 }
@@ -209,7 +210,8 @@ export async function queryRun<T>(
       else if (executor.blockedBy !== null) {
         resolve({ type: "unable", blockedBy: executor.blockedBy });
       } else if (isBehind(slot, through)) wait();
-      else if (executor.isGuessing) resolve({ type: "unable", blockedBy: null, isGuessing: true });
+      else if (executor.patches?.isGuessing)
+        resolve({ type: "unable", blockedBy: null, isGuessing: true });
       else {
         try {
           resolve({ type: "answered", answer: question(executor) });
@@ -229,12 +231,12 @@ export async function queryRun<T>(
 
 /** True if the function has unconsumed events, because it is in a non-durable await. A paused run answers from its current position. */
 function isBehind({ executor }: RunSlot, through: number): boolean {
-  if (executor?.defersEvents === true) return false;
+  if (executor?.pause.defersEvents === true) return false;
   return (executor?.consumedThrough ?? -1) < through;
 }
 
 function itemsBehind(slot: RunSlot | undefined): number {
-  const parked = [...(slot?.executor?.pending() ?? [])].filter(
+  const parked = [...(slot?.executor?.operations.pending() ?? [])].filter(
     ({ key }) => slot?.run.pending(key)?.progress?.isParked,
   );
   const maps = new Set(parked.flatMap(({ scope }) => [...scope.mapsAround()]));

@@ -5,11 +5,13 @@
  * A call counts if it is made in a turn by the function or by a continuation of its promises (`position.isWorkflowCode`), and if its
  * nearest frame outside other packages is the application's and not Raftwork's.
  */
+
 import v8 from "node:v8";
 import { NonDeterministicCallError } from "../../errors/index.ts";
 import { position, unguarded } from "../../util/async-context.ts";
 import { type Logger, silentLogger } from "../../util/logger.ts";
 import { NON_DETERMINISTIC_CALLS } from "../../util/non-deterministic-calls.ts";
+import { hasAgents } from "./context/agent-support.ts";
 import type { RunExecutor } from "./executor.ts";
 import { type CallWatcher, watchCrypto, watchGlobals } from "./global-watch.ts";
 import { captureCallSite, locationsOf } from "./run-inspector.ts";
@@ -96,7 +98,7 @@ export class CallGuard {
   ): void {
     const caller = callerOf(locationsOf(site));
     // In a bundle, the calls of the AI SDK look like the application's.
-    if (executor.hasAgents === true && !hasSeenSdk) return;
+    if (hasAgents(executor) && !hasSeenSdk) return;
     if (caller === null || this.#errors.has(executor) || this.#warned.has(caller.location)) return;
     const { location, through } = caller;
     const { workflowId, runNumber, workflowName } = executor.run;

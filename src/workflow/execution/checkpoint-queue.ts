@@ -20,10 +20,9 @@ import { InvariantError, unreachable } from "../../util/assert.ts";
 import { maybeRefuseFirst } from "./context/updates.ts";
 import { deliverMessage } from "./context/waits.ts";
 import type { RunExecutor } from "./executor.ts";
-import { type FunctionExecution, NO_MORE_SIGNALS_KEY } from "./function-execution.ts";
+import { NO_MORE_SIGNALS_KEY } from "./function-execution.ts";
 import type { Operation } from "./operation.ts";
 import { isPatchKey } from "./patches.ts";
-import type { RunInspector } from "./run-inspector.ts";
 
 /** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
 const CUT_AT = 1024;
@@ -31,7 +30,7 @@ const CUT_AT = 1024;
 /** Shared by empty queues; `append` replaces it. */
 const NO_EVENTS: RunEvent[] = [];
 
-/** FIFO by seq. */
+/** The queued events of a run, FIFO by seq, and the position that its function has reached. */
 export class CheckpointQueue {
   /** The next event. A live run rarely queues a second one, so it needs no array. */
   #next: RunEvent | undefined = undefined;
@@ -42,6 +41,17 @@ export class CheckpointQueue {
   length = 0;
   /** Seq of the event taken last, -1 before the first. */
   consumedThrough = -1;
+  /** The run's time: the latest machine time of the events taken, in ms. */
+  now = 0;
+  /** Bytes of the events taken. */
+  historyBytes = 0;
+  /** Seq of the last Cancel that was appended; -1 if there is none. */
+  cancelSeq = -1;
+
+  /** True if a Cancel is committed, and the function has not consumed it. */
+  get hasCancelAhead(): boolean {
+    return this.consumedThrough < this.cancelSeq;
+  }
 
   /** Returns the command of the first queued event that matches. */
   find(matches: (event: RunEvent) => boolean): Command | undefined {
@@ -56,6 +66,7 @@ export class CheckpointQueue {
     if (this.#next === undefined) this.#next = event;
     else if (this.#events.length === 0) this.#events = [event];
     else this.#events.push(event);
+    if (event.command.type === "Cancel") this.cancelSeq = event.seq;
     this.length += 1;
   }
 
@@ -65,12 +76,15 @@ export class CheckpointQueue {
   }
 
   /** Removes and returns the next event. */
-  take(): RunEvent {
+  take(advancesTime = true): RunEvent {
     const event = this.#next;
     if (event === undefined) throw new InvariantError("read from an empty checkpoint queue");
     const expected = this.consumedThrough + 1;
     if (event.seq !== expected) throw outOfOrder(event, expected);
     this.consumedThrough = expected;
+    // A restore can set the time of the log back, but the run's time must not go back.
+    if (advancesTime && event.machineTime > this.now) this.now = event.machineTime;
+    this.historyBytes = event.historyBytes;
     this.length -= 1;
     this.#next = undefined;
     if (this.length === 0) return event;
@@ -126,24 +140,22 @@ function isCancelled(command: KeyedCommand): boolean {
 /** Delivers the events of one run, each in a turn of its own. */
 export class Delivery {
   readonly #executor: RunExecutor;
-  readonly #call: FunctionExecution;
-  readonly #inspector: RunInspector;
   /** Seq of the last signal, update or cancel. */
   #lastSent = -1;
 
-  constructor(executor: RunExecutor, parts: { call: FunctionExecution; inspector: RunInspector }) {
+  constructor(executor: RunExecutor) {
     this.#executor = executor;
-    this.#call = parts.call;
-    this.#inspector = parts.inspector;
   }
 
-  /** Delivers the head of the queue, unless it has to wait for its key. */
-  deliver(event: RunEvent): void {
+  /** Delivers the head of the queue and returns null. If the function has not created its operation, leaves it queued and returns its key. */
+  deliver(event: RunEvent): string | null {
     const { command } = event;
+    const { events, operations, pause } = this.#executor;
     switch (command.type) {
       case "RunStart":
-        this.#start(event, command);
-        return;
+        events.take();
+        this.#start(command);
+        return null;
       case "Checkpoint":
       case "UpdateCompleted":
       case "AttributesSet":
@@ -152,32 +164,37 @@ export class Delivery {
       case "StepAttemptFailed":
       case "Sent":
       case "ChildEnded":
-        this.#keyed(event, command);
-        return;
+        return this.#keyed(event, command);
       case "Signal":
       case "Update":
       case "Cancel":
         this.#sent(event, command);
-        return;
+        return null;
       case "Admit":
-        this.#admitted(event);
-        return;
+        events.take();
+        // The pending operations of a fork count as called at its admission, because no leader has started them while it was queued.
+        for (const operation of operations.pending()) operation.admitted(events.now, event.seq);
+        this.#start(null);
+        return null;
       case "RunComplete":
       case "RunFail":
       case "RunContinueAsNew":
       case "Terminate":
         // The engine closes the executor when a run ends. An end read from the history is not passed to the function.
-        this.#executor.consume(event);
+        events.take();
         this.#executor.close(command.type);
-        return;
+        return null;
       case "Pause":
-        this.#executor.consume(event);
-        this.#executor.isPaused = this.#executor.isInPause = true;
-        return;
+        events.take();
+        pause.paused();
+        return null;
       case "Resume":
-        this.#executor.consume(event);
-        this.#executor.resumed(command.stepKey);
-        return;
+        events.take();
+        pause.resumed();
+        if (command.stepKey !== undefined)
+          operations.get(command.stepKey)?.resetAttempts(events.now);
+        else for (const operation of operations.pending()) operation.resetAttempts(events.now);
+        return null;
       case "StepAttemptStarted":
       case "StepPlaced":
       case "StepSettled":
@@ -202,50 +219,41 @@ export class Delivery {
       case "MemberLeave":
       case "MemberPublish":
         // These commands are never history events.
-        this.#executor.consume(event);
-        return;
+        events.take();
+        return null;
       default:
-        unreachable(command);
+        return unreachable(command);
     }
   }
 
-  #start(event: RunEvent, command: RunStart): void {
-    this.#executor.consume(event);
-    this.#orBlock(() => {
-      this.#call.started(command);
-    });
+  /** Passes a start to the function; null if its delay or its wait in a queue is over. An input that cannot be decoded blocks the run. */
+  #start(command: RunStart | null): void {
+    try {
+      if (command === null) this.#executor.call.call();
+      else this.#executor.call.started(command);
+    } catch (error) {
+      this.#executor.block(error);
+    }
   }
 
-  #admitted(event: RunEvent): void {
-    this.#executor.consume(event);
-    this.#executor.admitted();
-    this.#orBlock(() => {
-      this.#call.call();
-    });
-  }
-
-  #keyed(event: RunEvent, command: KeyedCommand): void {
-    const { key } = command;
-    const { operations, fork } = this.#executor;
-    if (fork?.maybeHold(event, key) === true) {
-      this.#executor.consume(event);
-      return;
+  #keyed(event: RunEvent, command: KeyedCommand): string | null {
+    const { events, operations, call, inspector } = this.#executor;
+    const pending = operations.get(command.key);
+    if (call.fork?.maybeHold(event, command.key) === true) events.take();
+    else if (pending === undefined) return this.#settledOrUnknown(event, command);
+    else if (inspector.fits(pending, event)) {
+      // The record of a marker leaves the run's time alone, so that removing the marker from the code does not change `ctx.now()`.
+      events.take(pending.work.type !== "markerRecord" || !call.rules.answersMarkersFirst);
+      this.#settle(pending, command, event.seq);
     }
-    const pending = operations.get(key);
-    if (pending === undefined) {
-      this.#settledOrUnknown(event, command);
-      return;
-    }
-    if (!this.#inspector.fits(pending, event)) return;
-    this.#executor.consume(event, pending.work.type === "markerRecord");
-    this.#settle(pending, command, event.seq);
+    return null;
   }
 
   /** Delivers an outcome that a fork has consumed and held until its operation was pending. */
   deliverKept(event: RunEvent): void {
     const command = event.command as KeyedCommand;
     const pending = this.#executor.operations.get(command.key);
-    if (pending !== undefined && this.#inspector.fits(pending, event))
+    if (pending !== undefined && this.#executor.inspector.fits(pending, event))
       this.#settle(pending, command, event.seq);
   }
 
@@ -259,8 +267,8 @@ export class Delivery {
     this.#executor.operations.take(command.key);
     const { work } = pending;
     const isPassed = work.type === "step" ? work.isGate !== true : work.type === "send";
-    this.#executor.follows = isPassed ? seq : pending.follows;
-    if (isPassed) this.#executor.fork?.check?.passed(pending, seq);
+    this.#executor.operations.follow(isPassed ? seq : pending.follows);
+    if (isPassed) this.#executor.call.fork?.check?.passed(pending, seq);
     if (command.type === "TimerFired") {
       pending.settleTimer();
       return;
@@ -270,69 +278,55 @@ export class Delivery {
       return;
     }
     const isAnswer = command.type === "Sent" || command.type === "ChildEnded";
-    if (!isAnswer) this.#inspector.verifyAssignment(pending, command.outcome);
+    if (!isAnswer) this.#executor.inspector.verifyAssignment(pending, command.outcome);
     try {
       if (isAnswer) pending.answer(command);
       else pending.settle(command.outcome);
       if (pending.scope.item !== null && pending.isRejected)
         pending.scope.failed(this.#executor.consumedThrough);
     } catch (error) {
-      this.#block(error);
+      this.#executor.block(error);
     }
   }
 
-  #settledOrUnknown(event: RunEvent, command: KeyedCommand): void {
+  #settledOrUnknown(event: RunEvent, command: KeyedCommand): string | null {
     const { key } = command;
-    const { operations, patches } = this.#executor;
+    const { events, operations, call, inspector, patches } = this.#executor;
     if (key === START_KEY) {
-      this.#executor.consume(event);
-      this.#orBlock(() => {
-        this.#call.call();
-      });
-      return;
-    }
-    // The operation is already settled: a wait's timer fired after the signal, or a key has a second checkpoint.
-    if (key === TIMEOUT_KEY || operations.isCreated(key)) {
-      this.#executor.consume(event);
+      events.take();
+      this.#start(null);
+    } else if (key === TIMEOUT_KEY || operations.isCreated(key)) {
+      // The operation is already settled: a wait's timer fired after the signal, or a key has a second checkpoint.
+      events.take();
     } else if (key === NO_MORE_SIGNALS_KEY) {
-      this.#executor.consume(event);
-      this.#call.abandonHandlers();
+      events.take();
+      call.abandonHandlers();
     } else if (command.type === "Checkpoint" && isPatchKey(key)) {
-      this.#executor.consume(event, true);
-      this.#orBlock(() => {
-        const missing = patches.learn(key, command.outcome);
-        if (missing !== null) throw this.#inspector.divergence(event.seq, missing);
-      });
-    } else if (!patches.takeOldBranch()) this.#executor.waitForKey(event, key);
+      events.take(!call.rules.answersMarkersFirst);
+      try {
+        const missing = this.#executor.usePatches().learn(key, command.outcome);
+        if (missing !== null) throw inspector.divergence(event.seq, missing);
+      } catch (error) {
+        this.#executor.block(error);
+      }
+    } else if (patches?.takeOldBranch() !== true) return key;
+    return null;
   }
 
   /** Passes a signal, update or cancel to this run, or defers it for the run that it continues as. */
   #sent(event: RunEvent, command: Signal | Update | Cancel): void {
     const { seq } = event;
-    const { continuation, historyBytes } = this.#executor;
-    this.#executor.consume(event);
-    const place = { seq, behind: this.#lastSent, bytes: event.historyBytes - historyBytes };
+    const { continuation, events } = this.#executor;
+    const place = { seq, behind: this.#lastSent, bytes: event.historyBytes - events.historyBytes };
+    events.take();
     this.#lastSent = seq;
-    this.#executor.follows = seq;
+    this.#executor.operations.follow(seq);
     if (command.type === "Cancel") {
       const error = new CancelledError({ what: "The run", reason: command.reason });
-      this.#call.cancelled(error, { ...place, heldFrom: command.heldFrom });
+      this.#executor.call.cancelled(error, { ...place, heldFrom: command.heldFrom });
     } else if (!continuation.defer(command, place)) {
       deliverMessage(this.#executor, command, place);
       if (command.type === "Update" && seq === 1) void maybeRefuseFirst(this.#executor, command);
     }
-  }
-
-  /** Blocks the run if this node cannot decode committed bytes (a newer codec, say). Another Raftwork version may be able to. */
-  #orBlock(decode: () => void): void {
-    try {
-      decode();
-    } catch (error) {
-      this.#block(error);
-    }
-  }
-
-  #block(error: unknown): void {
-    this.#executor.block(error instanceof Error ? error : new Error(String(error)));
   }
 }

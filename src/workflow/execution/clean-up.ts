@@ -5,9 +5,11 @@
  * Invariants: everything here follows from the history. Whether something is owed is checked after a turn has drained, so that parallel
  * branches have reached their clean-up. Nothing waits for a function, which may be awaiting something that is never cancelled.
  */
+
 import { CancelledError, type SagaFailedError } from "../../errors/index.ts";
 import { OPEN_SAGA_PREFIX } from "../../model/commands/command.ts";
-import type { RunExecutor } from "./executor.ts";
+import type { ContextHost } from "./context/context-host.ts";
+import type { SagaRun } from "./context/saga.ts";
 import type { Operation } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
@@ -19,10 +21,10 @@ const ASSIGNMENTS_MAX = 16;
 abstract class CleanUp {
   /** The open sagas inside it, at any depth. */
   readonly sagas: Set<SagaCleanUp> = new Set();
-  protected readonly executor: RunExecutor;
+  protected readonly executor: ContextHost;
   #waiting: (() => void)[] = [];
 
-  constructor(executor: RunExecutor) {
+  constructor(executor: ContextHost) {
     this.executor = executor;
   }
 
@@ -78,7 +80,7 @@ export class SagaCleanUp extends CleanUp {
   #isCompensating = false;
 
   /** Registers a saga that starts in `scope`. */
-  constructor(executor: RunExecutor, scope: Scope) {
+  constructor(executor: ContextHost, scope: Scope) {
     super(executor);
     this.scope = scope;
     this.outer = scope.saga;
@@ -106,9 +108,9 @@ export class SagaCleanUp extends CleanUp {
 
   /** Called when the saga gets a compensation or calls another run. A step has the row recorded with its start. */
   acts(): void {
-    const { lead, steps } = this.executor;
+    const { cleanUp, steps } = this.executor;
     if (steps.hasPark && this.outermost.isOpen)
-      (lead.changedSagas ??= new Set()).add(this.outermost);
+      (cleanUp.changedSagas ??= new Set()).add(this.outermost);
   }
 
   /** Makes the saga compensate. Its scope is cancelled. */
@@ -155,10 +157,10 @@ export class SagaCleanUp extends CleanUp {
 
   /** Called when the saga has completed or has been undone. */
   close(): void {
-    const { run, lead } = this.executor;
+    const { run, cleanUp } = this.executor;
     this.isOpen = false;
-    if (run.pending(this.rowKey) === undefined) lead.changedSagas?.delete(this);
-    else (lead.changedSagas ??= new Set()).add(this);
+    if (run.pending(this.rowKey) === undefined) cleanUp.changedSagas?.delete(this);
+    else (cleanUp.changedSagas ??= new Set()).add(this);
     for (const around of this.#around()) {
       around.sagas.delete(this);
       around.changed();
@@ -167,12 +169,12 @@ export class SagaCleanUp extends CleanUp {
 
   protected owes(): boolean {
     // An assignment belongs to the scope of its variable, but shielded clean-up in the saga may be waiting for it.
-    const { cleanUp } = this.executor;
+    const { cleanUp, operations } = this.executor;
     const isShielding = some(
       cleanUp.shields,
       (scope) => this.#isAround(scope) && this.#spares(scope),
     );
-    if (isShielding && some(this.executor.pending(), ({ work }) => work.type === "assign"))
+    if (isShielding && some(operations.pending(), ({ work }) => work.type === "assign"))
       return true;
     return some(this.operations, ({ isInner, scope, work }) => {
       if (isInner) return false;
@@ -220,12 +222,20 @@ export class RunCleanUp extends CleanUp {
   failure: SagaFailedError | null = null;
   /** The newest assignment to a variable, while it is pending. Assignments are committed in order. */
   lastAssignment: Operation | null = null;
+  /** The sagas that have not completed or been undone, by their scopes. Unlike `sagas`, it has those of all replay rules, and no graph. */
+  openSagas: Map<Scope, SagaRun> | null = null;
+  /** Sagas whose row in the state may be missing or left over. Followers note them too, because they may become the leader. */
+  declare changedSagas?: Set<SagaCleanUp>;
   /** What waits for an assignment. */
   readonly #wakes = new Map<Operation, (() => void)[]>();
 
   /** True while a shielded scope is open inside a cancelled one. */
   get isShielding(): boolean {
     return some(this.shields, (scope) => scope.shieldBelow(null) !== null);
+  }
+
+  sagaOpened(scope: Scope, saga: SagaRun): void {
+    (this.openSagas ??= new Map()).set(scope, saga);
   }
 
   /** Records a failed saga inside `scope` whose error the function cannot catch. */
@@ -293,7 +303,7 @@ export class RunCleanUp extends CleanUp {
   }
 
   protected owes(): boolean {
-    return some(this.executor.pending(), (operation) => {
+    return some(this.executor.operations.pending(), (operation) => {
       const { type } = operation.work;
       return (
         type === "assign" ||

@@ -246,7 +246,7 @@ export class ReplayedRun implements ExecutorOwner {
 
   /** Runs the function to its end. Call it when the run ended after the events that were fed. Stops at a marker if `isOldBranch` is false. */
   async runToEnd(isOldBranch = (): boolean => true): Promise<void> {
-    while (isOldBranch() && this.executor.runToEnd()) {
+    while (isOldBranch() && this.executor.patches?.runToEnd() === true) {
       await new Promise<void>((resolve, reject) => {
         this.#settled = resolve;
         this.#failed = reject;

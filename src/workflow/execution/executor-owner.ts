@@ -81,6 +81,8 @@ export interface ExecutorOwner {
    * event, and so has passed the marker's place.
    */
   decidePatch?(executor: RunExecutor, key: string): boolean | null;
+  /** True while the leader retains timers that the function has not created, because a marker has no answer yet. */
+  hasToCleanUp?(executor: RunExecutor): boolean;
   /** Answers `ctx.isPatched` after the last event, for an owner that gets no more. Otherwise the function guesses. */
   readonly isPatchedAtEnd?: () => boolean;
   /** The form of a marker may have changed the order of the calls with this counter, such as `step:label`. */
@@ -105,6 +107,11 @@ export type ExecutorState =
   | "blocked"
   | "closed"
   | "dropped";
+
+/** True once an executor has stopped for good and has forgotten its operations. */
+export function isHalted(state: ExecutorState): boolean {
+  return state === "blocked" || state === "closed" || state === "dropped";
+}
 
 export interface ExecutorOptions {
   readonly run: ActiveRun;

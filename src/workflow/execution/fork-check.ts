@@ -159,7 +159,7 @@ export class ForkCheck {
     if (last === null || !this.#isRecorded) return null;
     if (this.#states.get(last) === "moved") return last.key;
     if (this.#branches.get(operation.follows) === last.key) return null;
-    for (const { key, follows, isInner } of this.#executor.pending()) {
+    for (const { key, follows, isInner } of this.#executor.operations.pending()) {
       if (key === last.key || (!isInner && this.#branches.get(follows) === last.key))
         return last.key;
     }
@@ -168,10 +168,10 @@ export class ForkCheck {
 
   /** Under a marker that the old run did not have, returns a result ahead that a new call may replace: one of its scope, or a later round. */
   #replacedByMarker(key: string): OldCall | undefined {
-    const { patches, fork } = this.#executor;
+    const { fork } = this.#executor.call;
     const isNew = (marker: string): boolean =>
       fork?.inherited.patched.includes(marker) === false && !fork.staysUnpatched(marker);
-    if (!patches.taken.some(isNew)) return undefined;
+    if (!this.#executor.patches?.taken.some(isNew)) return undefined;
     for (const calls of this.#results.values()) {
       for (const call of calls) {
         const isAhead =

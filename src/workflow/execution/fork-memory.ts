@@ -193,7 +193,7 @@ export class ForkMemory {
     const mismatch = (this.#mismatch ??= this.check?.check() ?? null);
     if (mismatch !== null) {
       // The other nodes need the marker's record to get here too. Nothing else is dispatched before it.
-      if (this.#executor.hasUnrecordedPatch) return null;
+      if (this.#executor.patches?.hasUnrecorded) return null;
       const { workflowId } = this.#executor.run;
       this.#executor.block(
         new ForkMismatchError({ workflowId, ...mismatch, from: this.#keptFrom }),

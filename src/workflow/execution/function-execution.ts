@@ -20,10 +20,12 @@ import type { EarlierSeed, ParentRef, RunRef, RunStart } from "../../model/comma
 import { isNoHandler } from "../../model/commands/failure-handler.ts";
 import { decodePayload } from "../../model/values/payload-codec.ts";
 import { RunAttributes } from "./context/attributes.ts";
+import { GraphSupport } from "./context/graph-support.ts";
 import { RunContext } from "./context/run-context.ts";
 import { takeBuffered } from "./context/waits.ts";
 import type { RunExecutor } from "./executor.ts";
 import { ForkMemory } from "./fork-memory.ts";
+import { OpenThrows } from "./open-throws.ts";
 import {
   type EndingOptions,
   encodeEnding,
@@ -60,9 +62,14 @@ export class FunctionExecution {
   metadata: RunMetadata | undefined = undefined;
   /** The value that the function was called with. */
   input: unknown = undefined;
+  /** Null unless the run is a fork that inherits outcomes or attempts from the run before it. */
+  fork: ForkMemory | null = null;
+  /** Null unless the function is the interpreter of a graph. */
+  graph: Readonly<GraphSupport> | null = null;
+  /** Null until the function, a handler or a saga throws. */
+  throws: OpenThrows | null = null;
   readonly #executor: RunExecutor;
   readonly fn: AnyWorkflowFn;
-  readonly #root: Scope;
   #attributes: RunAttributes | null = null;
   #state: RunState = NOT_STARTED;
   #historyLimits: HistoryLimits = NO_LIMITS;
@@ -73,10 +80,9 @@ export class FunctionExecution {
   #earlierRandom: readonly EarlierSeed[] = NO_SEEDS;
   #keepsIds = false;
 
-  constructor(executor: RunExecutor, { fn, root }: { fn: AnyWorkflowFn; root: Scope }) {
+  constructor(executor: RunExecutor, fn: AnyWorkflowFn) {
     this.#executor = executor;
     this.fn = fn;
-    this.#root = root;
   }
 
   get attributes(): RunAttributes {
@@ -164,13 +170,8 @@ export class FunctionExecution {
     this.#scheduledTime = start.scheduledTime ?? null;
     this.#earlierRandom = start.forkedFrom?.dice ?? NO_SEEDS;
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
-    if (start.forkedFrom?.inherited !== undefined) {
-      this.#executor.fork = new ForkMemory(
-        this.#executor,
-        start.forkedFrom,
-        start.forkedFrom.inherited,
-      );
-    }
+    if (start.forkedFrom?.inherited !== undefined)
+      this.fork = new ForkMemory(this.#executor, start.forkedFrom, start.forkedFrom.inherited);
     if (startsImmediately(start)) this.call();
   }
 
@@ -184,17 +185,35 @@ export class FunctionExecution {
   /** @throws {MalformedBytesError} when the input cannot be decoded on this node. */
   call(): void {
     if (this.#state.type !== "notCalled" || this.#state.start === null) return;
+    const executor = this.#executor;
     const { start } = this.#state;
     const input = (this.input = decodePayload(start.input, "input"));
     this.#state = RUNNING;
-    if (start.trace !== undefined) this.#executor.traced(start.trace);
+    if (start.trace !== undefined) executor.owner.traced?.(executor, start.trace);
     const startsNoHandler = start.onFailure !== undefined && isNoHandler(start.onFailure);
     if (start.metadata !== undefined || startsNoHandler) {
       const shown = decodeMetadata(start.metadata);
-      this.#executor.setMetadata({ own: start.metadata && shown, shown, startsNoHandler });
+      this.setMetadata({ own: start.metadata && shown, shown, startsNoHandler });
     }
+    const context = new RunContext(executor, executor.operations.root);
     // An async function does not throw synchronously, and its promise is native.
-    this.fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
+    this.fn(context, input).then(this.#returned.bind(this), this.#threw.bind(this));
+  }
+
+  /** Sets the metadata for the function and its steps. */
+  setMetadata(metadata: RunMetadata): void {
+    this.metadata = metadata;
+    this.#executor.owner.metadataSet?.(this.#executor, metadata);
+  }
+
+  /** Called by the interpreter of a graph when it starts. */
+  graphStarted(): GraphSupport {
+    return (this.graph = new GraphSupport(this.#executor));
+  }
+
+  /** Returns `throws`, and creates them on first use. */
+  useThrows(): OpenThrows {
+    return (this.throws ??= new OpenThrows(this.#executor));
   }
 
   /** Handles a Cancel event. It ends a run whose function has not been called. */
@@ -205,7 +224,7 @@ export class FunctionExecution {
       this.#cancelHandlers();
       return;
     }
-    operations.cancel(this.#root, error);
+    operations.cancel(operations.root, error);
     if (this.#state.type !== "notCalled") return;
     this.#state = { type: "ended", causes: null, ending: this.#encode({ type: "threw", error }) };
   }
@@ -215,7 +234,7 @@ export class FunctionExecution {
     return (
       this.#rules.cutsOffCancelledScopes &&
       cancelledBy !== null &&
-      cancelledBy !== this.#root.cancelledBy
+      cancelledBy !== this.#executor.operations.root.cancelledBy
     );
   }
 
@@ -269,27 +288,28 @@ export class FunctionExecution {
     if (ending.type === "RunFail" && ending.kind === "cancelled") {
       this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
     } else if (scope.cancelledBy === null || !isCancellation(error)) {
-      this.#executor.threw(error);
+      this.useThrows().open(error);
       if (!this.#rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
       else this.#record({ failedHandler: causes.failedHandler ?? ending });
     }
     this.#advance();
   }
 
-  /** Drops the start and the ending, so that neither takes effect. */
+  /** Drops the start, the ending and the throws, so that none takes effect. */
   forget(): void {
+    this.throws = null;
     this.#state = { type: "ended", causes: this.#state.causes, ending: null };
   }
 
-  readonly #returned = (result: unknown): void => {
+  #returned(result: unknown): void {
     this.#functionEnded({ type: "returned", result });
-  };
+  }
 
-  readonly #threw = (error: unknown): void => {
+  #threw(error: unknown): void {
     const advised = withOrderAdvice(withContextAdvice(error), this.fn);
-    if (this.#executor.continuation.next === null) this.#executor.threw(error);
+    if (this.#executor.continuation.next === null) this.useThrows().open(error);
     this.#functionEnded({ type: "threw", error: advised });
-  };
+  }
 
   #functionEnded(end: FunctionEnd): void {
     if (!this.#executor.isActing()) return;
@@ -309,7 +329,8 @@ export class FunctionExecution {
     const { lateCancel, end } = this.#causes;
     const { operations, signals } = this.#executor;
     if (lateCancel === null || signals.running === 0) return;
-    operations.cancelAll(end === null ? this.#root.handlerCalls() : [this.#root], lateCancel);
+    const { root } = operations;
+    operations.cancelAll(end === null ? root.handlerCalls() : [root], lateCancel);
   }
 
   get #causes(): EndCauses {
@@ -339,12 +360,13 @@ export class FunctionExecution {
 
   /** False for most runs, which therefore end in the turn in which their function does. */
   #mayOwe(): boolean {
-    const { operations, continuation, openSagas } = this.#executor;
+    const { operations, continuation } = this.#executor;
+    const { cleanUp, root } = operations;
     const { failedHandler, lateCancel } = this.#causes;
     if (!this.#rules.waitsForCleanUp) return false;
     if (continuation.next !== null && (failedHandler ?? lateCancel) === null)
-      return this.#rules.undoesSagasOnContinue && (openSagas?.size ?? 0) > 0;
-    return !operations.isEmpty || operations.cleanUp !== null || this.#root.cancelledBy !== null;
+      return this.#rules.undoesSagasOnContinue && (cleanUp?.openSagas?.size ?? 0) > 0;
+    return !operations.isEmpty || cleanUp !== null || root.cancelledBy !== null;
   }
 
   async #becomeCleaningUp(): Promise<void> {

@@ -10,7 +10,6 @@ import type { Scope } from "./scope.ts";
 /** Watches the calls that follow a marker, until the next event. */
 export class MarkerOrder {
   readonly #executor: RunExecutor;
-  readonly #report: (marker: string, name: string) => void;
   /** The calls that would be on the other side of the marker's own in the other form. */
   readonly #names = new Set<string>();
   /** `waiting`: parallel code gets ahead. `resumed`: after that. `asked`, `passed`: before and after the first call behind `isPatched`. */
@@ -20,9 +19,8 @@ export class MarkerOrder {
   #seq = -1;
   #hasReported = false;
 
-  constructor(executor: RunExecutor, report: (marker: string, name: string) => void) {
+  constructor(executor: RunExecutor) {
     this.#executor = executor;
-    this.#report = report;
   }
 
   /** Called when the function reaches a marker, or continues after it. `changed` is its key if the history has another form. */
@@ -45,7 +43,7 @@ export class MarkerOrder {
     const isBehind = (state === "resumed" || state === "passed") && this.#names.has(name);
     if (isBehind && this.#marker !== null && !this.#hasReported) {
       this.#hasReported = true;
-      this.#report(this.#marker, name);
+      this.#executor.owner.reordered(this.#executor, this.#marker, name);
     }
     if (state !== "resumed") this.#names.add(name);
     if (state === "asked") this.#state = "passed";

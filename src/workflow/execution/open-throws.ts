@@ -6,10 +6,13 @@
  * Invariant: the code that wrote the history is never blocked. It has created every operation that the state knows, and it was suspended
  * only when it had no end to propose and no step to start.
  */
+import { CancelledError } from "../../errors/index.ts";
 import { isUnadopted } from "../../machine/adoption.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { compensatedSaga } from "../../model/base/operation-key.ts";
+import { isInstance } from "../../model/failure.ts";
 import type { RunExecutor } from "./executor.ts";
+import { isHalted } from "./executor-owner.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
 /** An error that the engine acts on. */
@@ -50,8 +53,8 @@ export class OpenThrows {
 
   /** True if a throw is open and no retry of a compensation shows that in the state. The leader then records no suspension. */
   get isUnrecorded(): boolean {
-    const { call, operations, isPaused } = this.#executor;
-    if (this.all.size === 0 || isPaused || !call.rules.suspendsWithoutThrows) return false;
+    const { call, operations, pause } = this.#executor;
+    if (this.all.size === 0 || pause.stopsSteps || !call.rules.suspendsWithoutThrows) return false;
     return ![...operations.pending()].some(
       ({ key, hasFailedAttempt }) => hasFailedAttempt && compensatedSaga(key) !== undefined,
     );
@@ -64,28 +67,43 @@ export class OpenThrows {
     return found !== undefined;
   }
 
+  /** Opens a throw, unless the error is a cancellation. The caller deletes it from `all` if the run continues after it. */
+  open(error: unknown): Thrown {
+    const thrown = { error };
+    if (!isInstance(error, CancelledError)) this.all.add(thrown);
+    return thrown;
+  }
+
+  /** Blocks the run, and returns true, if its function has thrown where the state shows that the run got further. */
+  maybeBlock(): boolean {
+    const { state, isInTurn, inspector, consumedThrough } = this.#executor;
+    const key = isHalted(state) || isInTurn ? null : this.#contradiction();
+    if (key !== null) this.#executor.block(inspector.divergence(consumedThrough + 1, key));
+    return key !== null;
+  }
+
   /** Returns the key of an operation that shows that the run got further, "" if its suspension does, or null. Called between turns. */
-  contradiction(): string | null {
-    const { run, operations, fork, patches, progress, lead, isGuessing } = this.#executor;
+  #contradiction(): string | null {
+    const { run, operations, call, patches, progress, owner } = this.#executor;
     for (const { answered } of this.all) if (answered !== undefined) return answered;
     const hasHandled = this.handled.size > 0 && progress.state !== "live";
     if (this.all.size === 0 && !hasHandled) return null;
-    if (isGuessing || patches.isOpen || this.#isQueued()) return null;
+    if (patches?.isGuessing || patches?.isOpen || this.#isQueued()) return null;
     // A live leader has already passed this check, unless a marker was still open.
     const isLive = progress.state === "live";
-    if (isLive && !lead.hasToCleanUp && patches.unrecorded.size === 0) return null;
+    if (isLive && !owner.hasToCleanUp?.(this.#executor) && !patches?.hasUnrecorded) return null;
     // The run waits outside of the nodes that have thrown, so the change is another one.
     let isElsewhere = false;
     for (const operation of !isLive && this.isUndecided ? [] : run.pendingOperations()) {
       const { key } = operation;
-      const isOwn = !key.startsWith("$") && !isUnadopted(operation) && fork?.holds(key) !== true;
+      const isOwn = !key.startsWith("$") && !isUnadopted(operation) && !call.fork?.holds(key);
       if (!isOwn || operations.isCreated(key)) continue;
       if (this.all.size > 0 || this.reopenFor(key)) return key;
       isElsewhere = true;
     }
     // A paused run is suspended whatever it has to do.
-    const { consumedThrough, isPaused } = this.#executor;
-    if (consumedThrough !== run.suspendedThrough || isPaused || isElsewhere) return null;
+    const { consumedThrough, pause } = this.#executor;
+    if (consumedThrough !== run.suspendedThrough || pause.stopsSteps || isElsewhere) return null;
     if (this.all.size > 0) return this.isUnrecorded || this.#hasWork() ? "" : null;
     const handled = [...this.handled.values()].find((one) => this.#hasLedToWork(one));
     if (handled !== undefined) this.all.add(handled);
@@ -94,8 +112,8 @@ export class OpenThrows {
 
   /** True if the turn of a handled throw has ended the function, or called a step that has not been tried. */
   #hasLedToWork({ seq }: Handled): boolean {
-    const { ending, consumedThrough, operations } = this.#executor;
-    if (ending !== null) return seq === consumedThrough;
+    const { call, consumedThrough, operations } = this.#executor;
+    if (call.ending !== null) return seq === consumedThrough;
     return [...operations.pending()].some(
       ({ work, turnSeq, hasFailedAttempt }) =>
         turnSeq === seq && WORK_KINDS[work.type].hasEffect && !hasFailedAttempt,
@@ -104,10 +122,9 @@ export class OpenThrows {
 
   /** True for a fork before its admission. It counts as suspended, although no leader has executed it. */
   #isQueued(): boolean {
-    const executor = this.#executor;
-    if (executor.defersEvents) return executor.run.pauseSeq === null;
-    const isQueuedFork = executor.run.is("queuedFork");
-    return isQueuedFork && executor.findAhead((one) => one.command.type === "Admit") !== undefined;
+    const { run, pause, events } = this.#executor;
+    if (pause.defersEvents) return run.pauseSeq === null;
+    return run.is("queuedFork") && events.find((one) => one.command.type === "Admit") !== undefined;
   }
 
   /** True if a throw has left work that the leader does before it suspends a run. */

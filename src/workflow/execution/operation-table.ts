@@ -28,6 +28,7 @@ export class OperationTable {
   cleanUp: RunCleanUp | null = null;
   /** Number of pending operations that the function can await, which excludes internal ones. */
   awaitable = 0;
+  #follows = 0;
   #lastKey: string | null = null;
   /** Key of the last step or call to another run; "" if that was made by a child that has failed since. */
   lastEffectKey: string | null = null;
@@ -53,6 +54,16 @@ export class OperationTable {
   /** The key created last. */
   get lastKey(): string | null {
     return this.#lastKey;
+  }
+
+  /** `CallFacts.follows` of the operations that the function creates next. */
+  get follows(): number {
+    return this.#follows;
+  }
+
+  /** Notes that the function's next calls come after the event with this seq. */
+  follow(seq: number): void {
+    this.#follows = seq;
   }
 
   /** Adds an operation. In a cancelled scope or a failed saga it keeps its key and is rejected at once. */

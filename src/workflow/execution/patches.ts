@@ -16,9 +16,9 @@ import type { Outcome } from "../../model/commands/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodePayload, encodePayload } from "../../model/values/payload-codec.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { ExecutorOwner } from "./executor-owner.ts";
 import { MarkerOrder } from "./marker-order.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
+import { trackUnder } from "./promise-listeners.ts";
 
 const PREFIX = "patch:";
 
@@ -46,27 +46,39 @@ export function isPatchKey(key: string): boolean {
 /** The markers of one run on this node. */
 export class Patches {
   readonly #executor: RunExecutor;
-  readonly #owner: ExecutorOwner;
+  readonly order: MarkerOrder;
   /** By key. */
   readonly #answers = new Map<string, Answer>();
   readonly #open = new Map<string, Operation>();
   /** Keys of the markers that this follower has taken for true before the leader's record. */
-  readonly guesses: Set<string> = new Set();
+  readonly #guesses = new Set<string>();
   /** The records of answers that this node has given as the leader, until they are consumed. */
   readonly unrecorded: Set<Operation> = new Set();
   /** Key of the operation that the function created last, apart from markers. */
   #lastKey: string | null = null;
   /** Number of calls of `refusal`. */
   #judgedCount = 0;
+  /** True once no more events will be fed: see `runToEnd`. */
+  #hasAllEvents = false;
 
-  constructor(executor: RunExecutor, owner: ExecutorOwner) {
+  constructor(executor: RunExecutor) {
     this.#executor = executor;
-    this.#owner = owner;
+    this.order = new MarkerOrder(executor);
   }
 
   /** True while the function waits for an answer. */
   get isOpen(): boolean {
     return this.#open.size > 0;
+  }
+
+  /** True while the function of this follower acts on a guessed answer. Nothing that it does may show outside, because the guess may be wrong. */
+  get isGuessing(): boolean {
+    return this.#guesses.size > 0;
+  }
+
+  /** True if the function has acted on an answer of this leader that is not in the history yet. */
+  get hasUnrecorded(): boolean {
+    return this.unrecorded.size > 0;
   }
 
   /** Keys of the markers that are true. */
@@ -84,7 +96,7 @@ export class Patches {
     }
     const answer = this.#answers.get(key) ?? this.#recordAhead(key) ?? this.#decideNow(key, id);
     this.#answers.set(key, answer);
-    if (answer !== false) this.#order.passes("asked", isSync(answer) ? null : key);
+    if (answer !== false) this.order.passes("asked", isSync(answer) ? null : key);
     return answer !== false;
   }
 
@@ -104,11 +116,11 @@ export class Patches {
   patched(id: string): Promise<boolean> {
     const executor = this.#executor;
     const key = operationKey("", { kind: "patch", name: id, count: null });
-    this.#order.passes("waiting", null);
+    this.order.passes("waiting", null);
     const known = this.#answers.get(key);
     if (known !== undefined) {
       queueMicrotask(() => this.#resume(key, known));
-      return executor.trackListeners(Promise.resolve(known !== false));
+      return trackUnder(executor.call.rules, Promise.resolve(known !== false));
     }
     const request = this.#open.get(key);
     if (request !== undefined) return request.promise as Promise<boolean>;
@@ -127,7 +139,7 @@ export class Patches {
     const executor = this.#executor;
     const headKey = head?.command.type === "Checkpoint" ? head.command.key : "";
     const isRecord = isPatchKey(headKey);
-    if (this.guesses.size > 0 && head !== undefined && !isRecord && !this.#confirm()) return true;
+    if (this.#guesses.size > 0 && head !== undefined && !isRecord && !this.#confirm()) return true;
     const [marker] = this.#open.values();
     if (marker === undefined || !executor.call.rules.answersMarkersFirst) return false;
     const { key, name } = marker;
@@ -151,12 +163,12 @@ export class Patches {
     const executor = this.#executor;
     const answer = answerOf(key, outcome);
     const given = this.#answers.get(key);
-    const isGuess = this.guesses.delete(key);
+    const isGuess = this.#guesses.delete(key);
     const isPatched = this.#answer(key, answer) !== false;
     if (!executor.call.rules.answersMarkersFirst && !isGuess && !isSync(answer)) return null;
     const hasOtherLimit = given && refusalIn(given)?.limitBytes !== refusalIn(answer)?.limitBytes;
     if (isPatched !== (answer !== false) || hasOtherLimit === true) {
-      this.#owner.answeredWrongly?.(executor);
+      executor.owner.answeredWrongly?.(executor);
       return key;
     }
     if (given !== undefined || this.isOpen || typeof answer === "boolean") return null;
@@ -169,6 +181,21 @@ export class Patches {
     return marker !== undefined && this.#resolve(marker, false);
   }
 
+  /**
+   * Called when the run ended after the events that were fed, so markers without an answer took the old branch. Returns true if that needs
+   * a turn; call it again after the turn.
+   */
+  runToEnd(): boolean {
+    const needsTurn = this.isOpen && this.#executor.requestTurn();
+    this.#hasAllEvents ||= needsTurn;
+    return needsTurn;
+  }
+
+  /** Uses a turn that has no event for `runToEnd`. Returns false if there is nothing to answer. */
+  answerAtEnd(): boolean {
+    return this.#hasAllEvents && this.takeOldBranch();
+  }
+
   /** Answers a synchronous marker that has no record. */
   #decideNow(key: string, name: string): Answer {
     const executor = this.#executor;
@@ -176,16 +203,16 @@ export class Patches {
     if (decided !== null) {
       this.#record(key, name, () => {
         // Later calls of the turn may come from parallel code, which the old code has too.
-        const keys = Array.from(executor.pending(), (one) => one.key);
+        const keys = Array.from(executor.operations.pending(), (one) => one.key);
         const after = keys.slice(keys.indexOf(key) + 1);
         const next = after.find((one) => executor.operations.root.hasMade(one)) ?? "";
         return decided && { ...SYNC_TRUE, next };
       });
       return decided && SYNC_TRUE;
     }
-    if (executor.findAhead(() => true) !== undefined) return false;
-    if (this.#owner.isPatchedAtEnd !== undefined) return this.#owner.isPatchedAtEnd() && SYNC_TRUE;
-    this.guesses.add(key);
+    if (executor.events.length > 0) return false;
+    if (executor.owner.isPatchedAtEnd) return executor.owner.isPatchedAtEnd() && SYNC_TRUE;
+    this.#guesses.add(key);
     return SYNC_TRUE;
   }
 
@@ -194,25 +221,25 @@ export class Patches {
     const decided = this.#decide(key);
     if (decided === true) this.#record(key, key.slice(PREFIX.length), () => yes);
     if (decided !== null) return decided && yes;
-    const isAtEnd = this.#executor.findAhead(() => true) === undefined;
-    if (!isAtEnd || this.#owner.isPatchedAtEnd !== undefined) return false;
-    this.guesses.add(key);
+    const isAtEnd = this.#executor.events.length === 0;
+    if (!isAtEnd || this.#executor.owner.isPatchedAtEnd !== undefined) return false;
+    this.#guesses.add(key);
     return yes;
   }
 
   /** Called before an event is consumed. Returns false, and has the run replayed, if a guess has no record that confirms it. */
   #confirm(): boolean {
-    for (const key of this.guesses) {
+    for (const key of this.#guesses) {
       if ((this.#recordAhead(key) ?? false) !== false) continue;
-      this.#owner.answeredWrongly?.(this.#executor);
+      this.#executor.owner.answeredWrongly?.(this.#executor);
       return false;
     }
-    this.guesses.clear();
+    this.#guesses.clear();
     return true;
   }
 
   #recordAhead(key: string): Answer | undefined {
-    const record = this.#executor.findAhead(
+    const record = this.#executor.events.find(
       ({ command }) => command.type === "Checkpoint" && command.key === key,
     );
     return record?.type === "Checkpoint" ? answerOf(key, record.outcome) : undefined;
@@ -220,8 +247,8 @@ export class Patches {
 
   /** Returns the answer that this node gives as the leader; null if it is not for this node to decide. */
   #decide(key: string): boolean | null {
-    const isPast = this.#executor.findAhead((one) => this.#isOfOldBranch(one)) !== undefined;
-    return isPast ? null : (this.#owner.decidePatch?.(this.#executor, key) ?? null);
+    const isPast = this.#executor.events.find((one) => this.#isOfOldBranch(one)) !== undefined;
+    return isPast ? null : (this.#executor.owner.decidePatch?.(this.#executor, key) ?? null);
   }
 
   /** Creates the operation that records the leader's answer. `answer` is called after the turn. */
@@ -239,9 +266,9 @@ export class Patches {
   /** True for an event of an operation that the function has not created. The run's own timers have keys that start with `$`. */
   #isOfOldBranch(event: RunEvent): boolean {
     const { command } = event;
-    const { operations, fork } = this.#executor;
+    const { operations, call } = this.#executor;
     if (!("key" in command) || command.key.startsWith("$") || isPatchKey(command.key)) return false;
-    return !operations.isCreated(command.key) && fork?.isKept(event, command.key) !== true;
+    return !operations.isCreated(command.key) && call.fork?.isKept(event, command.key) !== true;
   }
 
   #resolve(marker: Operation, answer: Answer): true {
@@ -253,15 +280,8 @@ export class Patches {
   /** Returns the result of `ctx.patched`, with which the function is about to continue. */
   #resume(key: string, given: Answer): boolean {
     const answer = this.#answer(key, given);
-    this.#order.passes("resumed", answer === false || isSync(answer) ? key : null);
+    this.order.passes("resumed", answer === false || isSync(answer) ? key : null);
     return answer !== false;
-  }
-
-  get #order(): MarkerOrder {
-    const executor = this.#executor;
-    return (executor.markerOrder ??= new MarkerOrder(executor, (marker, name) => {
-      this.#owner.reordered(executor, marker, name);
-    }));
   }
 
   #create(options: Omit<OperationOptions, "scope" | "calledAt">): Operation {
@@ -269,7 +289,7 @@ export class Patches {
     this.#newestKey();
     // Shielded, because the clean-up code of a cancelled run may be patched too.
     const scope = executor.operations.root.unbound();
-    return executor.create({ ...options, scope, calledAt: executor.now });
+    return executor.create({ ...options, scope, calledAt: executor.events.now });
   }
 
   #newestKey(): string | null {

@@ -9,6 +9,8 @@
  * Any other use counts as a listener. The order of microtasks is the same as for a native promise; a test compares them.
  */
 
+import type { ReplayRules } from "../../model/base/replay-rules.ts";
+
 /** A native callback that was passed to `then`. */
 interface NativeCallback {
   isCalled: boolean;
@@ -95,6 +97,11 @@ export function trackListeners<P extends Promise<unknown>>(promise: P, followsTh
   if (known.has(promise)) return promise;
   known.set(promise, new Listeners(followsThen));
   return Object.setPrototypeOf(promise, TRACKED) as P;
+}
+
+/** Like `trackListeners`, as far as a run's replay rules ask for it. The listeners decide which wait gets a signal, so old runs must not change. */
+export function trackUnder<P extends Promise<unknown>>(rules: ReplayRules, promise: P): P {
+  return rules.tracksListeners ? trackListeners(promise, rules.tracksAllRaces) : promise;
 }
 
 /** Suppresses the unhandled rejection of a promise without counting as a listener, and returns the promise. */

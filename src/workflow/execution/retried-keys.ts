@@ -5,11 +5,12 @@
  * Invariant: as in a fork, a step keeps its key unless it has failed with a known outcome or was undone. A key that may have had its
  * effect is not given up for a later failure.
  */
+
 import { compensatedSaga } from "../../model/base/operation-key.ts";
 import { UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
 import type { Failure } from "../../model/commands/command.ts";
 import { attemptsIn, isUnanswered } from "../../model/failure.ts";
-import type { RunExecutor } from "./executor.ts";
+import type { ContextHost } from "./context/context-host.ts";
 import { type ChildrenChoice, type NodeChild, NodeChildren } from "./node-children.ts";
 import type { Operation, OperationOptions, StepWork } from "./operation.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
@@ -45,7 +46,7 @@ export class RetriedKeys {
   openChildren(
     head: string,
     choice: ChildrenChoice | undefined,
-    executor: RunExecutor,
+    executor: ContextHost,
   ): NodeChildren | undefined {
     const keys = this.running.get(head);
     if (keys === undefined || !executor.call.rules.keepsRetriedWork) return undefined;
@@ -64,7 +65,7 @@ export class RetriedKeys {
   }
 
   /** Called before an operation is created. */
-  creating(options: OperationOptions, { runId, fork, call }: RunExecutor): OperationOptions {
+  creating(options: OperationOptions, { runId, call }: ContextHost): OperationOptions {
     const { key, work } = options;
     const [head = ""] = key.split("/", 1);
     const keys = this.running.get(head);
@@ -84,7 +85,7 @@ export class RetriedKeys {
       return { ...options, hooks: { map } };
     }
     const at = key.slice(head.length);
-    const earlier = fork?.renews(key) === true ? undefined : keys.get(at);
+    const earlier = call.fork?.renews(key) === true ? undefined : keys.get(at);
     const keyOf = earlier && "key" in earlier ? earlier : { runId: keyRunId, key };
     keys.set(at, keyOf);
     const failed = (failure: Failure, operation: Operation): void => {

@@ -322,7 +322,7 @@ export class Continuation {
       if (isInstance(error, PayloadTooLargeError))
         own = { limitBytes: error.limitBytes, actualBytes: error.actualBytes };
     }
-    const refusal = this.#executor.patches.refusal(own);
+    const refusal = this.#executor.usePatches().refusal(own);
     if (refusal !== null) throw new PayloadTooLargeError({ field, ...refusal });
     // A part that no node can store may lie beyond the limit of one and within that of another.
     if (!isChecked) encodeChecked(input, { field, limitBytes: Infinity });
@@ -334,7 +334,8 @@ export class Continuation {
    * They lower it to half at most: the run's own events may exceed it by their size.
    */
   get isSuggested(): boolean {
-    const { consumedThrough, historyBytes, call, signals } = this.#executor;
+    const { events, call, signals } = this.#executor;
+    const { consumedThrough, historyBytes } = events;
     const { historyEventsMax, historyBytesMax } = call.historyLimits;
     const size = { historyLength: consumedThrough + 1, historyBytes };
     if (historyLimitStatus(size, call.historyLimits) === "fine") return false;
@@ -462,15 +463,15 @@ export class Continuation {
 
   /** True while a handler sleeps or waits for a promise, and the history has room for more calls. The room never grows again. */
   #isSleeping(): boolean {
-    const { call, signals, consumedThrough, historyBytes } = this.#executor;
+    const { call, signals, consumedThrough } = this.#executor;
     if (!call.rules.reachesLastHandlers || signals.running === 0) return false;
     const events = consumedThrough + this.#calls * EVENTS_PER_CALL;
     const size = {
       historyLength: events / LATE_HISTORY_RATIO,
-      historyBytes: historyBytes / LATE_HISTORY_RATIO,
+      historyBytes: this.#executor.events.historyBytes / LATE_HISTORY_RATIO,
     };
     if (historyLimitStatus(size, call.historyLimits) === "full") return false;
-    for (const { work, scope, promise, isInner } of this.#executor.pending()) {
+    for (const { work, scope, promise, isInner } of this.#executor.operations.pending()) {
       const { isWaiting, isMarker } = WORK_KINDS[work.type];
       const waits = isWaiting && !isMarker && !isInner && hasListener(promise);
       if (waits && handlersAround(scope) > 0) return true;

@@ -4,17 +4,13 @@
  */
 import type { RunName } from "../../model/state/state-keys.ts";
 
-/** The owner of a turn, as the guard sees it. */
-export interface WatchedTurns {
-  readonly run: RunName;
-  /** Set by the guard to recognize the run. 0 before its first turn. */
-  watchId: number;
-}
-
 /** The engine's interface to the guard. Called for every turn, so it must be very cheap. */
 export interface RunGuard {
-  /** Called when a turn starts. The run's code executes from here until `turnEnded`. */
-  turnStarted(turns: WatchedTurns): void;
+  /**
+   * Called when a turn starts. The run's code executes from here until `turnEnded`. Returns an id to pass with the run's next turn, which
+   * saves the guard from copying the run's name again. Pass 0 with the first turn.
+   */
+  turnStarted(run: RunName, watchId: number): number;
   turnEnded(): void;
   /** Returns why a run must not be executed on this node; null if it may be. */
   suspicionOf(run: RunName): string | null;
@@ -36,7 +32,7 @@ export interface RunGuard {
 
 /** A guard that watches and suspects nothing, for nodes that run in a test's process. */
 export const noGuard: RunGuard = {
-  turnStarted: () => {},
+  turnStarted: () => 0,
   turnEnded: () => {},
   suspicionOf: () => null,
   clearSuspicion: () => {},

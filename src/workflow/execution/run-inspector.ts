@@ -6,7 +6,7 @@ import { failureOf } from "../../model/failure.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { AgentSupport } from "./context/agent-support.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { ExecutorOwner } from "./executor-owner.ts";
+import type { RunWarning } from "./executor-owner.ts";
 import type { Operation } from "./operation.ts";
 import { isUnused } from "./promise-listeners.ts";
 import { type FunctionEnding, outcomeOfEnd } from "./run-ending.ts";
@@ -23,18 +23,13 @@ const UNUSED_WAITS_MAX = 16;
 /** Checks one run on this node. */
 export class RunInspector {
   readonly #executor: RunExecutor;
-  readonly #owner: ExecutorOwner;
   readonly #verifies: boolean;
-  /** Off in production, where capturing a stack would cost more than the rest of a call. */
-  readonly #notesCalls: boolean;
   #lastCall: CallSite | null = null;
   #hasWarnedForeign = false;
 
-  constructor(executor: RunExecutor, owner: ExecutorOwner) {
+  constructor(executor: RunExecutor) {
     this.#executor = executor;
-    this.#owner = owner;
-    const { verifyDeterminism } = owner.settings;
-    this.#notesCalls = verifyDeterminism === "always";
+    const { verifyDeterminism } = executor.settings;
     this.#verifies =
       verifyDeterminism === "always" ||
       (verifyDeterminism === "sampled" && (executor.runId[0] ?? 0) % SAMPLE === 0);
@@ -42,7 +37,9 @@ export class RunInspector {
 
   /** Records the call site of a context call. `callee` is the internal function that it came through. */
   recordCall(callee: (...args: never[]) => unknown): void {
-    if (this.#notesCalls) this.#lastCall = captureCallSite(callee);
+    // Off in production, where capturing a stack would cost more than the rest of a call.
+    if (this.#executor.settings.verifyDeterminism === "always")
+      this.#lastCall = captureCallSite(callee);
   }
 
   /** File, line and column of the last context call; null if unknown. */
@@ -81,12 +78,12 @@ export class RunInspector {
 
   /** Builds the error for a history event whose operation the function has not created. */
   divergence(historyIndex: number, expectedKey: string): NonDeterminismError {
-    const { run, throws } = this.#executor;
-    const thrown = throws?.first;
+    const { run, call } = this.#executor;
+    const thrown = call.throws?.first;
     const error = new NonDeterminismError({
       workflowId: run.workflowId,
       expectedKey,
-      createdKeys: Array.from(this.#executor.pending(), ({ key }) => key),
+      createdKeys: Array.from(this.#executor.operations.pending(), ({ key }) => key),
       historyIndex,
       definition: `${run.workflowName} version ${run.workflowVersion}`,
       lastCall: this.lastCall,
@@ -114,34 +111,43 @@ export class RunInspector {
 
   /** Called after a turn. Returns the waits that nothing has awaited so far, or warns of them if the run ends without a failure. */
   checkWaits(waits: readonly Operation[]): Operation[] | null {
-    const { ending, isLive } = this.#executor;
+    const { ending } = this.#executor.call;
     const unused = waits.filter(({ key, promise }) => isUnused(promise) && WAIT_KEY.test(key));
     if (ending === null) return unused.length === 0 ? null : unused.slice(0, UNUSED_WAITS_MAX);
-    if (unused.length > 0 && isLive && ending.type !== "RunFail") {
+    if (unused.length > 0 && this.#executor.isLive && ending.type !== "RunFail") {
       const message = "the function returned without awaiting these calls, so they delayed nothing";
-      this.#owner.warned(this.#executor, { message, keys: unused.map(({ key }) => key) });
+      this.#warn({ message, keys: unused.map(({ key }) => key) });
     }
     return null;
   }
 
   /** Called after a turn. A run is suspended only while it waits, unless it is paused or a queued fork. */
   checkSuspension(): void {
-    const { run, ending, consumedThrough, isPaused, progress } = this.#executor;
-    if (ending === null || consumedThrough !== run.suspendedThrough || isPaused) return;
-    if (progress.state !== "catchingUp" || run.is("queuedFork")) return;
+    const { run, call, consumedThrough, pause, progress } = this.#executor;
+    if (call.ending === null || consumedThrough !== run.suspendedThrough) return;
+    if (pause.stopsSteps || progress.state !== "catchingUp" || run.is("queuedFork")) return;
     const message =
       "the replayed function ends where the run was suspended; its code has changed, or has caught a new error";
-    this.#owner.warned(this.#executor, { message });
+    this.#warn({ message });
   }
 
   /** Warns of a non-durable await, once per executor. */
   warnForeign(): void {
     if (this.#hasWarnedForeign) return;
     this.#hasWarnedForeign = true;
-    this.#owner.warned(this.#executor, {
+    this.#warn({
       message: "the function awaits something that is not a context call",
       error: this.nonDurableAwait(),
     });
+  }
+
+  /** Called when a listener on one of the function's abort signals throws. */
+  listenerFailed(error: unknown): void {
+    this.#warn({ message: "an abort listener threw", error });
+  }
+
+  #warn(warning: RunWarning): void {
+    this.#executor.owner.warned(this.#executor, warning);
   }
 
   #compare(key: string, own: Outcome, committed: Outcome): void {
@@ -149,10 +155,10 @@ export class RunInspector {
     if (found.type === "equal") return;
     if (found.type === "different") {
       const { path, difference } = found;
-      this.#owner.mismatched(this.#executor, { key, path, difference });
+      this.#executor.owner.mismatched(this.#executor, { key, path, difference });
       return;
     }
-    this.#owner.warned(this.#executor, {
+    this.#warn({
       message: "a committed value cannot be decoded on this node, and was not compared",
       error: found.error,
       keys: [key],

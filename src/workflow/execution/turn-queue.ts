@@ -9,12 +9,12 @@
 import { atRoot } from "../../util/async-context.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { GroupTimes } from "./group-times.ts";
-import type { RunGuard, WatchedTurns } from "./run-guard.ts";
+import type { RunGuard } from "./run-guard.ts";
 
 /** Something that takes turns: the executor of a run. */
-export interface TurnTaker extends WatchedTurns {
-  /** Delivers one event. */
-  turn(): void;
+export interface TurnTaker {
+  /** Tells the guard that the turn starts, and delivers one event. */
+  turn(guard: RunGuard): void;
   /** All microtasks of the turn have run. */
   drained(): void;
 }
@@ -146,9 +146,8 @@ export class TurnQueue {
     if (taker === undefined) return;
     this.#current = taker;
     this.#isInTurn = true;
-    this.#guard.turnStarted(taker);
     try {
-      taker.turn();
+      taker.turn(this.#guard);
     } catch (error) {
       this.#fail(error);
     }

@@ -1,6 +1,7 @@
 /** Finds the messages that a run's function has received but not handled. machine/unhandled.ts has what follows from that. */
+
 import type { RunUnhandled, SeqRange } from "../../model/commands/command.ts";
-import type { RunExecutor } from "./executor.ts";
+import type { ContextHost } from "./context/context-host.ts";
 import type { Operation } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
@@ -53,12 +54,12 @@ export class TakenMessages {
 }
 
 /** Records that a handler or a wait has got a message. */
-export function noteTaken({ operations, consumedThrough }: RunExecutor, seq: number): void {
+export function noteTaken({ operations, consumedThrough }: ContextHost, seq: number): void {
   (operations.messages ??= new TakenMessages()).taken(seq, consumedThrough);
 }
 
 /** Returns the consumed messages that no handler or wait has got, or whose handler was cancelled before it could act. */
-export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] {
+export function unhandledIn({ continuation, signals }: ContextHost): SeqRange[] {
   const taken = [signals.cancelledCalls ?? [], signals.validating ?? []].flat();
   return [...continuation.deferredEvents(), ...taken.map(rangeOf)];
 }
@@ -68,7 +69,7 @@ export function unhandledIn({ continuation, signals }: RunExecutor): SeqRange[] 
  * this executor noticing it; for a replay, that is none.
  */
 export function verdictOf(
-  executor: RunExecutor,
+  executor: ContextHost,
   { isCompleted, inheritedThrough }: { isCompleted: boolean; inheritedThrough: number },
 ): MessageVerdict {
   const { call, consumedThrough, operations, run } = executor;
@@ -90,7 +91,7 @@ function rangeOf(seq: number): SeqRange {
  * with its call. The promise is only observed, so the order of the run's microtasks stays as it is.
  */
 export function callHandler<T>(
-  executor: RunExecutor,
+  executor: ContextHost,
   scope: Scope,
   { seq }: EventPosition,
   call: () => T,

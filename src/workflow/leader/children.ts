@@ -57,7 +57,7 @@ export class ChildAdoptions {
     const started = this.#started.get(slot) ?? new Set();
     this.#started.set(slot, started);
     const reached = [...slot.run.pendingOperations()].filter(
-      (one) => isUnadopted(one) && executor.fork?.holds(one.key) !== true,
+      (one) => isUnadopted(one) && executor.call.fork?.holds(one.key) !== true,
     );
     for (const { key } of reached) {
       if (!started.has(key)) void this.#adopt(slot, executor, key);
@@ -80,7 +80,7 @@ export class ChildAdoptions {
     this.#waiting.clear();
   }
 
-  async #adopt(slot: RunSlot, { operations, fork }: RunExecutor, key: string): Promise<void> {
+  async #adopt(slot: RunSlot, { operations, call }: RunExecutor, key: string): Promise<void> {
     const operation = operations.get(key);
     if (operation?.work.type !== "child" || operation.work.copied === null) {
       // A cancelled scope has given up the child: only the placeholder is removed.
@@ -94,8 +94,8 @@ export class ChildAdoptions {
     const child = { workflowId: copied.workflowId, runNumber: copied.runNumber, policy };
     const command = { type: "ChildAdopt", ...refOf(slot), key, child, restart } as const;
     if (this.#owner.term !== term) return;
-    if (fork?.inherited.resumesChildren !== true) this.#propose(slot, command);
-    else if (!isCancelled) await this.#resume(slot, command, fork.inherited.afterFailure);
+    if (call.fork?.inherited.resumesChildren !== true) this.#propose(slot, command);
+    else if (!isCancelled) await this.#resume(slot, command, call.fork.inherited.afterFailure);
     else if (slot.run.cancelRequested) this.#propose(slot, { ...command, resume: { fork: null } });
     else this.#propose(slot, command);
   }

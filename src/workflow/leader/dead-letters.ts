@@ -16,10 +16,10 @@ const inFlight = new WeakSet<RunSlot>();
 
 /** Proposes the note if it may have changed. */
 export function noteDeadLetters(slot: RunSlot, executor: RunExecutor, owner: RunEndsOwner): void {
-  const { lead } = executor;
-  const read = lead.readDeadLetters;
-  if (read === undefined || owner.term === null || inFlight.has(slot)) return;
-  lead.readDeadLetters = undefined;
+  const { graph } = executor.call;
+  const read = graph?.readDeadLetters;
+  if (!read || owner.term === null || inFlight.has(slot)) return;
+  graph.noteDeadLetters(null);
   const note = read();
   const key = DEAD_LETTERS_KEY;
   if (note === null && slot.run.pending(key) === undefined) return;
@@ -33,7 +33,7 @@ export function noteDeadLetters(slot: RunSlot, executor: RunExecutor, owner: Run
     {
       proposalSettled: ({ type }) => {
         inFlight.delete(slot);
-        if (type !== "committed") lead.readDeadLetters = read;
+        if (type !== "committed") graph.noteDeadLetters(read);
         else if (slot.executor === null || slot.progress.state === "live")
           noteDeadLetters(slot, slot.executor ?? executor, owner);
       },

@@ -48,6 +48,7 @@ import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
 import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import { RunEnds, type RunEndsOwner } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
+import { mayDispatch, pendingDecisions } from "./run-term.ts";
 import { SlowSteps } from "./slow-steps.ts";
 import { StepGate } from "./step-gate.ts";
 import type { StepDependencies } from "./step-link.ts";
@@ -174,7 +175,6 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   startTerm(term: number, isClusterHeld: boolean): void {
     invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
     this.term = term;
-    this.#own.startTerm();
     this.workers.startTerm(term, this.#runs.activeRuns());
     this.gate.isClusterHeld = isClusterHeld;
     if (!isClusterHeld) this.#timers.arm(timersOf(this.#runs.activeRuns()));
@@ -196,7 +196,10 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.gate.clear();
     const reason = new NotLeaderError({ group: this.group, term });
     this.workers.stopAssigning();
-    for (const slot of slots) this.#abandonAll(slot, reason);
+    for (const slot of slots) {
+      this.#abandonAll(slot, reason);
+      slot.termEnded();
+    }
     this.workers.end();
     this.#drains.check();
   }
@@ -207,7 +210,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   turned(slot: RunSlot, executor: RunExecutor, work: TurnWork): void {
     if (this.term === null) return;
     // A kept start has given a fork another child to adopt.
-    if (executor.fork !== null && work.created.some((one) => needsAdoption(slot.run, one)))
+    if (executor.call.fork !== null && work.created.some((one) => needsAdoption(slot.run, one)))
       slot.progress.becomeCatchingUp();
     if (slot.progress.state !== "live") {
       this.maybeDispatch(slot, executor);
@@ -218,8 +221,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     for (const { key } of work.stopped) slot.tasks.get(key)?.stop?.();
     if (executor.operations.cancelledChildren !== null) this.#cancelChildren(slot, executor);
     if (executor.operations.cancelledPromises !== null) this.#expirePromises(slot, executor);
-    if (executor.lead.hasToCleanUp && !executor.patches.isOpen) {
-      executor.lead.hasToCleanUp = false;
+    if (slot.term.hasToCleanUp && !executor.patches?.isOpen) {
+      slot.term.hasToCleanUp = false;
       this.#cleanUp(slot, executor);
     }
     this.#dispatch(slot, executor, work.created);
@@ -228,8 +231,9 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
   /** Dispatches the pending operations once the run has consumed all events that existed when the term started. */
   maybeDispatch(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null) return;
-    if (!executor.mayDispatch) {
-      if (executor.isPaused && executor.defersEvents) this.#markPausedSteps(slot, executor);
+    if (!mayDispatch(executor)) {
+      if (executor.pause.stopsSteps && executor.pause.defersEvents)
+        this.#markPausedSteps(slot, executor);
       return;
     }
     if (this.#adoptions.maybeAdopt(slot, executor)) return;
@@ -237,8 +241,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
     this.#expirePromises(slot, executor);
-    executor.lead.queue = null;
-    this.#dispatch(slot, executor, executor.pending());
+    slot.term.queue = null;
+    this.#dispatch(slot, executor, executor.operations.pending());
     slot.resumeFromPause();
   }
 
@@ -378,21 +382,21 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
 
   /** Proposes the run's end or its verdicts if it has any. Then offers the queued operations and the new ones to the gate. */
   #dispatch(slot: RunSlot, executor: RunExecutor, created: Iterable<Operation>): void {
-    const { signals, lead, operations } = executor;
-    slot.progress.dispatchedThrough = executor.consumedThrough;
-    if (lead.readDeadLetters !== undefined) noteDeadLetters(slot, executor, this);
-    if (lead.changedSagas !== undefined) noteSagas(slot, executor, this);
+    const { call, events, operations } = executor;
+    const { term } = slot;
+    slot.progress.dispatchedThrough = events.consumedThrough;
+    if (call.graph?.readDeadLetters) noteDeadLetters(slot, executor, this);
+    if (operations.cleanUp?.changedSagas !== undefined) noteSagas(slot, executor, this);
     const mayEnd = !(this.gate.isClusterHeld && endWaits(slot));
-    if (mayEnd && this.#ends.maybeEnd(slot, executor)) lead.waitsFor = "ending";
+    if (mayEnd && this.#ends.maybeEnd(slot, executor)) term.waitsFor = "ending";
     else {
-      const records = executor.patchRecords();
-      const verdicts = records?.size === 0 ? signals.verdict && [signals.verdict] : (records ?? []);
-      lead.waitsFor = verdicts === null ? null : "decision";
+      const verdicts = pendingDecisions(executor);
+      term.waitsFor = verdicts === null ? null : "decision";
       if (verdicts !== null) for (const verdict of verdicts) this.#task(slot, verdict, null);
     }
-    const { queue } = lead;
-    if (queue !== null && lead.waitsFor === null) {
-      lead.queue = null;
+    const { queue } = term;
+    if (queue !== null && term.waitsFor === null) {
+      term.queue = null;
       for (const one of queue) if (operations.get(one.key) === one) this.#task(slot, one, executor);
     }
     for (const operation of created) this.#task(slot, operation, executor);
@@ -404,7 +408,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     if (operation.isSettled || operation.isCommitted) return;
     if (this.term === null || !WORK_KINDS[work.type].hasTask) return;
     const known = slot.tasks.get(key);
-    const wait = executor && this.gate.runWait(executor, operation);
+    const wait = executor && this.gate.runWait(slot, executor, operation);
     if (wait === null || (wait === "graph" && known !== undefined)) {
       if (known !== undefined) return known.adopt(operation);
       // A timer that is in the state is already set.
@@ -416,7 +420,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     }
     // The graph, or the release of the cluster, offers it again.
     else if (executor !== null && wait !== "graph" && wait !== "clusterHeld")
-      (executor.lead.queue ??= []).push(operation);
+      (slot.term.queue ??= []).push(operation);
   }
 
   /**
@@ -424,16 +428,16 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
    * suspended, only the log could tell. A step that is running on a worker gets its task too, so that its queues count it.
    */
   #markPausedSteps(slot: RunSlot, executor: RunExecutor): void {
-    if (slot.progress.state !== "catchingUp" || executor.hasUnrecordedPatch) return;
-    for (const operation of executor.pending()) {
+    if (slot.progress.state !== "catchingUp" || executor.patches?.hasUnrecorded) return;
+    for (const operation of executor.operations.pending()) {
       const { key, work, stoppedBy } = operation;
       if (work.type !== "step" || slot.tasks.has(key)) continue;
       const known = slot.run.pending(key);
       if (longRunningAttempt(known) !== null) this.#task(slot, operation, executor);
       if (stoppedBy !== null || known !== undefined) continue;
       if (hasStarted({ slot, operation }, undefined) !== "no") continue;
-      const outcome = executor.findAhead(({ command }) => "key" in command && command.key === key);
-      if (outcome === undefined) this.#task(slot, operation, executor);
+      if (!executor.events.find(({ command }) => "key" in command && command.key === key))
+        this.#task(slot, operation, executor);
     }
   }
 
@@ -489,8 +493,8 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
       // The run's own timers have keys that no operation can have.
       if (operations.get(key) !== undefined || key.startsWith("$")) continue;
       // The old branch of a patch may still create the operation: keep the timer until that is known.
-      if (executor.patches.isOpen && !operations.isCreated(key)) {
-        executor.lead.hasToCleanUp = true;
+      if (executor.patches?.isOpen && !operations.isCreated(key)) {
+        slot.term.hasToCleanUp = true;
         continue;
       }
       const { workflowId, runNumber } = slot.run;

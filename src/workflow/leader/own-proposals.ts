@@ -44,11 +44,6 @@ export class OwnProposals {
     this.#failing = failing;
   }
 
-  /** Called when this node starts to lead. */
-  startTerm(): void {
-    this.#historyCapacity.startTerm();
-  }
-
   /** Returns false if the command was not proposed; its owner is then never called. */
   propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
     const { term } = this.#leader;
@@ -71,9 +66,7 @@ export class OwnProposals {
 
   /** Fails a run whose own operations would make its history too large. Acts once per term. */
   #endFull(slot: RunSlot, full: FullHistory): void {
-    const { term } = this.#leader;
-    if (slot.fullIn === term) return;
-    slot.fullIn = term;
+    if (!slot.term.once("failFullHistory")) return;
     this.#failing(slot);
     const failure = failureOf(
       new HistoryLimitError({ ...full, filledBy: largestPart(slot.run, full, this.#state) }),
@@ -104,17 +97,10 @@ type FullHistory = HistoryLimits & {
 class HistoryCapacity {
   readonly #limits: HistoryLimits;
   readonly #logger: Logger;
-  /** Runs for which a warning was logged in this term. */
-  #large = new WeakSet<RunSlot>();
 
   constructor({ historyLimits, logger }: { historyLimits: HistoryLimits; logger: Logger }) {
     this.#limits = historyLimits;
     this.#logger = logger;
-  }
-
-  /** Starts a term: each large run gets a new warning. */
-  startTerm(): void {
-    this.#large = new WeakSet();
   }
 
   /** Returns null if a command of `bytes` fits into the run's history. */
@@ -127,8 +113,7 @@ class HistoryCapacity {
     const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
     const found = { workflowId, ...this.#limits, historyLength, historyBytes };
     if (standing === "full" && !this.#fitsBesideBacklog(slot, addedBytes)) return found;
-    if (!this.#large.has(slot)) {
-      this.#large.add(slot);
+    if (slot.term.once("warnOfLargeHistory")) {
       this.#logger.warn({ ...found, runNumber }, "the run's history has reached half of its limit");
     }
     return null;
@@ -142,7 +127,7 @@ class HistoryCapacity {
     const { historyEventsMax, historyBytesMax } = this.#limits;
     const backlog = executor?.signals.backlog(true);
     const length = (executor?.consumedThrough ?? -1) + 1 - (backlog?.historyLength ?? 0);
-    const bytes = (executor?.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
+    const bytes = (executor?.events.historyBytes ?? 0) - (backlog?.historyBytes ?? 0);
     const size = {
       historyLength: Math.max(length, run.historyLength - historyEventsMax),
       historyBytes: Math.max(bytes, run.historyBytes - historyBytesMax),

@@ -75,15 +75,17 @@ abstract class SimpleTask implements Task {
  * point. Also true if such code may have started a compensation here without a record.
  */
 export function isInOldBranch({ run, executor, progress }: RunSlot, marker: string): boolean {
-  if (executor?.fork?.staysUnpatched(marker) && !marker.startsWith(REFUSAL_PREFIX)) return true;
-  if (executor?.openSagas?.size && !executor.call.rules.recordsCompensationStarts) {
+  if (executor === null) return false;
+  const { call, operations } = executor;
+  if (call.fork?.staysUnpatched(marker) && !marker.startsWith(REFUSAL_PREFIX)) return true;
+  if (operations.cleanUp?.openSagas?.size && !call.rules.recordsCompensationStarts) {
     const seq = executor.consumedThrough;
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
   }
   for (const { key } of run.pendingOperations()) {
-    if (executor?.fork?.holds(key) === true) continue;
+    if (call.fork?.holds(key) === true) continue;
     // The run's own timers have keys that no operation can have.
-    if (!key.startsWith("$") && executor?.operations.isCreated(key) === false) return true;
+    if (!key.startsWith("$") && !operations.isCreated(key)) return true;
   }
   return false;
 }

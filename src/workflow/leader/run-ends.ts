@@ -73,9 +73,9 @@ export class RunEnds {
   /** Returns true if the run is about to end; its remaining operations are then not dispatched. */
   maybeEnd(slot: RunSlot, executor: RunExecutor): boolean {
     // A paused run ends when it resumes.
-    if (slot.isPaused) return executor.ending !== null;
-    if (executor.hasUnrecordedPatch) return false;
-    const ending = executor.ending ?? this.#endingWithoutHandlers(slot, executor);
+    if (slot.isPaused) return executor.call.ending !== null;
+    if (executor.patches?.hasUnrecorded) return false;
+    const ending = executor.call.ending ?? this.#endingWithoutHandlers(slot, executor);
     if (ending === null) {
       const { call, continuation } = executor;
       // With continue-as-new, the next run receives later signals.
@@ -83,9 +83,8 @@ export class RunEnds {
       if (call.isCleaningUp && continuation.next === null) this.#noteCleanUp(slot, executor);
       return false;
     }
-    const { term } = this.#owner;
-    if (executor.lead.endingProposedIn === term) return true;
-    executor.lead.endingProposedIn = term;
+    if (slot.term.isEndProposed) return true;
+    slot.term.isEndProposed = true;
     if (ending.type === "RunContinueAsNew") void this.#continue(slot, executor, ending);
     else this.#propose(slot, executor, ending);
     return true;
@@ -134,8 +133,8 @@ export class RunEnds {
         slot,
       );
       const seen = { consumedThrough, kept: continuation.deferredEvents() };
-      const sagas =
-        this.#owner.knownLevel < LEVELS.leftSagas ? [] : [...(executor.openSagas ?? [])];
+      const open = executor.operations.cleanUp?.openSagas ?? [];
+      const sagas = this.#owner.knownLevel < LEVELS.leftSagas ? [] : [...open];
       const owed = sagas.flatMap(([scope, saga]) => saga.compensationKeys(scope));
       const command = {
         type: "RunContinueAsNew",
@@ -185,7 +184,7 @@ export class RunEnds {
 
   /** Retries the end after an event arrived that the function had not seen. It may have seen it by now. */
   #retryEnd(slot: RunSlot, executor: RunExecutor): void {
-    executor.lead.endingProposedIn = null;
+    if (slot.executor === executor) slot.term.isEndProposed = false;
     this.#checkAgain(slot, executor);
   }
 
@@ -199,11 +198,8 @@ export class RunEnds {
 
   /** Marks the run as closing, so that a stream of signals cannot keep it alive after its function has returned. */
   #close(slot: RunSlot, executor: RunExecutor): void {
-    const { term, knownLevel } = this.#owner;
-    if (slot.run.is("closing") || slot.closingIn === term || knownLevel < LEVELS.closing) {
-      return;
-    }
-    slot.closingIn = term;
+    if (slot.run.is("closing") || this.#owner.knownLevel < LEVELS.closing) return;
+    if (!slot.term.once("proposeClosing")) return;
     this.#owner.proposeOwn(
       slot,
       { type: "RunClosing", ...refOf(slot) },
@@ -219,7 +215,7 @@ export class RunEnds {
   #noteCleanUp(slot: RunSlot, executor: RunExecutor): void {
     const isKnown = slot.run.cancelRequested || slot.run.is("cleaningUp");
     if (isKnown || this.#owner.knownLevel < LEVELS.endingRuns) return;
-    if ([...executor.pending()].every(({ work }) => work.type === "assign")) return;
+    if ([...executor.operations.pending()].every(({ work }) => work.type === "assign")) return;
     const command = { type: "RunClosing", ...refOf(slot), onlyCleanUp: true } as const;
     this.#owner.proposeOwn(slot, command, NO_OWNER);
   }
@@ -379,7 +375,7 @@ function leftoversOf(executor: RunExecutor): Leftovers {
   const abandoned: string[] = [];
   const waiting: string[] = [];
   const areWaiting = signals.running > 0;
-  for (const { key, work } of executor.pending()) {
+  for (const { key, work } of executor.operations.pending()) {
     // Waits and timers that lost a race need no warning.
     if (WORK_KINDS[work.type].isMissed) abandoned.push(key);
     else if (areWaiting && work.type === "wait") waiting.push(key);

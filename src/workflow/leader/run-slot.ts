@@ -11,6 +11,7 @@ import type { RunExecutor } from "../execution/executor.ts";
 import type { RunMetadata } from "../execution/function-execution.ts";
 import { RunProgress } from "../execution/run-progress.ts";
 import type { EvictedStep } from "./backlog.ts";
+import { RunTerm } from "./run-term.ts";
 import type { Task } from "./task.ts";
 
 /** Waits until a workflow function has caught up with its history. */
@@ -46,17 +47,31 @@ export class RunSlot {
   activeAt = 0;
   /** Size that the cache accounts for the run; null while it is out of memory. */
   cachedBytes: number | null = null;
-  /** This node's term in which the history was found full and the run's failure was proposed; otherwise null. */
-  fullIn: number | null = null;
-  /** This node's term in which RunClosing was proposed; otherwise null. */
-  closingIn: number | null = null;
   /** Waiters to notify when the executor has reached their seq, or cannot. */
   onSettled: SettledWaiter[] | null = null;
+  #term: RunTerm | null = null;
   #runId: Uint8Array | null = null;
 
   constructor(run: ActiveRun, progress: RunProgress = new RunProgress()) {
     this.run = run;
     this.progress = progress;
+  }
+
+  /** The leader's notes on this run in its present term. Created on first use, so a follower has none. */
+  get term(): RunTerm {
+    return (this.#term ??= new RunTerm());
+  }
+
+  termEnded(): void {
+    this.#term = null;
+  }
+
+  /** Discards the executor, and the leader's notes on it. */
+  dropExecutor(): void {
+    const { executor } = this;
+    this.executor = null;
+    this.#term = this.#term?.withoutExecutor() ?? null;
+    executor?.drop();
   }
 
   /** Cached `run.runId`, which allocates a copy on every access. */
@@ -71,7 +86,7 @@ export class RunSlot {
 
   /** True while no step may start: the run is paused, or its function has not yet reached the resume event. */
   get isPaused(): boolean {
-    return this.run.pauseSeq !== null || this.executor?.isPaused === true;
+    return this.run.pauseSeq !== null || this.executor?.pause.stopsSteps === true;
   }
 
   /** True while the run's history is being read or replayed. */
@@ -81,9 +96,9 @@ export class RunSlot {
 
   /** Starts the steps that were held during a pause, once the function has reached the resume event. */
   resumeFromPause(): void {
-    if (this.executor?.hasResumed !== true || this.isPaused) return;
+    if (this.executor?.pause.hasResumed !== true || this.isPaused) return;
     if (this.progress.state === "catchingUp") return;
-    this.executor.hasResumed = false;
+    this.executor.pause.stepsStarted();
     for (const task of this.tasks.values()) task.resumed();
   }
 
@@ -92,7 +107,7 @@ export class RunSlot {
     if (this.executor === null) return false;
     const { state, consumedThrough } = this.executor;
     if (state === "ready" || state === "turn" || state === "evaluating") return false;
-    if (state !== "idle" || this.executor.defersEvents) return true;
+    if (state !== "idle" || this.executor.pause.defersEvents) return true;
     return consumedThrough >= Math.min(through, this.run.lastSeq);
   }
 

@@ -58,13 +58,13 @@ export class StepGate {
   }
 
   /** Returns why an operation gets no task yet, or null. */
-  runWait(executor: RunExecutor, operation: Operation): StepWait | null {
+  runWait({ term }: RunSlot, executor: RunExecutor, operation: Operation): StepWait | null {
     // Nothing may act on the answer to a marker before it is recorded, or before the updates that came ahead of the run's start.
-    if (executor.lead.waitsFor !== null) return executor.lead.waitsFor;
+    if (term.waitsFor !== null) return term.waitsFor;
     if (!WORK_KINDS[operation.work.type].hasEffect) return null;
     if (this.isClusterHeld) return "clusterHeld";
     // The cancellation would discard the effect.
-    if (executor.hasCancelAhead) return "cancellation";
+    if (executor.events.hasCancelAhead) return "cancellation";
     return operation.waitsForGraph?.() === true ? "graph" : null;
   }
 
@@ -122,16 +122,16 @@ export class StepGate {
         );
       return;
     }
-    for (const operation of executor.pending()) {
+    for (const operation of executor.operations.pending()) {
       const { key, work, isCommitted } = operation;
       const task = tasks.get(key);
       if (work.type !== "step" || isCommitted || task?.hasEnded || task?.currentAttempt) continue;
       if (task !== undefined) {
         const wait = this.stepWait(slot, task.isStartRecorded, run.pending(key));
         yield waiting(key, wait ?? this.#queueWait(task), work.settings);
-      } else if (slot.isPaused || executor.defersEvents) yield [key, "paused"];
+      } else if (slot.isPaused || executor.pause.defersEvents) yield [key, "paused"];
       else if (progress.state !== "live") yield [key, "replay"];
-      else yield [key, this.runWait(executor, operation) ?? "dispatch"];
+      else yield [key, this.runWait(slot, executor, operation) ?? "dispatch"];
     }
   }
 
@@ -184,7 +184,7 @@ export function refusalOf(
   const known = run.pending(key);
   const newest = Math.max(known?.attempt ?? 0, (known?.progress?.startedAttempt ?? 0) - 1);
   if (newest >= attempt) return "over";
-  if (executor?.state !== "idle" || executor.isGuessing) return "unable";
+  if (executor?.state !== "idle" || executor.patches?.isGuessing) return "unable";
   const operation = executor.operations.get(key);
   if (operation?.work.type !== "step" || operation.isSettled) return "unable";
   if (operation.waitsForGraph?.() === true) return "unable";

@@ -65,7 +65,7 @@ export function missingSagaKey(
 
 /** Proposes the rows that open sagas lack, and removes those of sagas that have closed. */
 export function noteSagas(slot: RunSlot, executor: RunExecutor, owner: RunEndsOwner): void {
-  const { changedSagas } = executor.lead;
+  const changedSagas = executor.operations.cleanUp?.changedSagas;
   if (changedSagas === undefined || owner.knownLevel < LEVELS.leftSagas) return;
   for (const saga of Array.from(changedSagas)) {
     changedSagas.delete(saga);

@@ -14,7 +14,6 @@ export interface StepTurnOptions {
 /** Runs the leader's work on one run outside the log's delivery, attributed to that run. */
 export class StepTurn implements TurnTaker {
   readonly run: ActiveRun;
-  watchId = 0;
   readonly #options: StepTurnOptions;
 
   constructor(slot: RunSlot, options: StepTurnOptions) {
@@ -22,7 +21,9 @@ export class StepTurn implements TurnTaker {
     this.#options = options;
   }
 
-  turn(): void {}
+  turn(guard: RunGuard): void {
+    guard.turnStarted(this.run, 0);
+  }
 
   drained(): void {
     const { dispatcher, guard, work } = this.#options;

@@ -2,14 +2,15 @@
  * AgentSupport gives the agents of a run what the context does not show: the step defaults, and the errors that end the run or a scope.
  * The AI SDK catches every error of a tool and passes only its text on, so an agent has to find the error again.
  */
+
 import type { StepContext, StepOptions } from "../../../api/context.ts";
 import { describeValue } from "../../../api/options.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../../errors/index.ts";
 import type { ReplayRules } from "../../../model/base/replay-rules.ts";
 import { isInstance } from "../../../model/failure.ts";
-import type { RunExecutor } from "../executor.ts";
+import type { ContextHost } from "./context-host.ts";
 
-const byExecutor = new WeakMap<RunExecutor, AgentSupport>();
+const byExecutor = new WeakMap<ContextHost, AgentSupport>();
 
 /** Maximum number of tools that the error of a blocked run names. */
 const NAMED_TOOLS_MAX = 10;
@@ -22,7 +23,7 @@ export interface ModelStep {
 
 /** Support for the agents of one executor. */
 export class AgentSupport {
-  readonly #executor: RunExecutor;
+  readonly #executor: ContextHost;
   /** By message, the newest of each. */
   readonly #endings = new Map<string, Error>();
   /** Number of model calls in progress, by stream; Infinity once the warning has been logged. */
@@ -30,12 +31,12 @@ export class AgentSupport {
   /** Newest first. */
   #calledTools: readonly string[] = [];
 
-  private constructor(executor: RunExecutor) {
+  private constructor(executor: ContextHost) {
     this.#executor = executor;
   }
 
   /** Returns the support of an executor, and creates it on first use. */
-  static of(executor: RunExecutor): AgentSupport {
+  static of(executor: ContextHost): AgentSupport {
     const support = byExecutor.get(executor) ?? new AgentSupport(executor);
     byExecutor.set(executor, support);
     return support;
@@ -73,7 +74,7 @@ export class AgentSupport {
   }
 
   /** Adds the called tools to the error of a blocked run. Operation keys do not show them: the SDK skips a call that it rejects. */
-  static withTools<E extends Error>(executor: RunExecutor, error: E, cause: string): E {
+  static withTools<E extends Error>(executor: ContextHost, error: E, cause: string): E {
     const support = byExecutor.get(executor);
     if (support === undefined || support.#calledTools.length === 0) return error;
     const names = support.#calledTools.map(describeValue).join(", ");
@@ -98,8 +99,13 @@ export class AgentSupport {
   }
 }
 
+/** True once the function has called `durable` of raftwork/ai. */
+export function hasAgents(executor: ContextHost): boolean {
+  return byExecutor.has(executor);
+}
+
 /** Returns `error`, and records it if the run has agents: it may be thrown inside a tool. */
-export function notedForAgents<E extends Error>(executor: RunExecutor, error: E): E {
+export function notedForAgents<E extends Error>(executor: ContextHost, error: E): E {
   byExecutor.get(executor)?.noteEnding(error);
   return error;
 }

@@ -16,12 +16,12 @@ import { INHERITED_CHILD_PREFIX, type Outcome } from "../../../model/commands/co
 import { failureOf, isInstance } from "../../../model/failure.ts";
 import { encodePayload } from "../../../model/values/payload-codec.ts";
 import { SagaCleanUp } from "../clean-up.ts";
-import type { DeadLettersNote, RunExecutor } from "../executor.ts";
+import type { DeadLettersNote } from "../executor.ts";
 import type { ChildrenChoice } from "../node-children.ts";
-import { OpenThrows } from "../open-throws.ts";
 import type { Operation } from "../operation.ts";
 import { type NodeKeys, RetriedKeys } from "../retried-keys.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
+import type { GraphHost } from "./context-host.ts";
 import { SagaRun, type UndoHooks } from "./saga.ts";
 import { runScope } from "./scope-and-map.ts";
 import { ScopeOperations } from "./scope-operations.ts";
@@ -57,15 +57,19 @@ const CHILDREN_CHECK_MS = 250;
 
 /** Support for the interpreter of one executor. */
 export class GraphSupport {
-  readonly #executor: RunExecutor;
-  /** Null for a replay that emits nothing. */
+  readonly #executor: GraphHost;
+  /** Null until a node runs that may be retried as a dead letter. */
+  retriedKeys: RetriedKeys | null = null;
+  /** Set while the state may not reflect the graph's dead letters. Followers set it too, because they may become the leader. */
+  readDeadLetters: (() => DeadLettersNote | null) | null = null;
+  /** The steps that `defer` keeps from starting. */
   readonly #held = new Set<Operation>();
   readonly #calls: ScopeOperations;
   /** Null under replay rules 0 and 1. */
   readonly #cleanUp: SagaCleanUp | null;
   #count = 0;
 
-  constructor(executor: RunExecutor) {
+  constructor(executor: GraphHost) {
     this.#executor = executor;
     const { root } = executor.operations;
     this.#calls = new ScopeOperations(executor, root);
@@ -85,10 +89,10 @@ export class GraphSupport {
 
   /** Share of its limit that the history has reached. */
   get historyRatio(): number {
-    const { consumedThrough, historyBytes, call } = this.#executor;
+    const { consumedThrough, events, call } = this.#executor;
     const { historyEventsMax, historyBytesMax } = call.historyLimits;
-    const events = (consumedThrough + 1) / (historyEventsMax || Infinity);
-    return Math.max(events, historyBytes / (historyBytesMax || Infinity));
+    const ratio = (consumedThrough + 1) / (historyEventsMax || Infinity);
+    return Math.max(ratio, events.historyBytes / (historyBytesMax || Infinity));
   }
 
   /** Limit of the history in bytes; 0 for none. */
@@ -111,7 +115,7 @@ export class GraphSupport {
 
   /** True while a child of this run has not ended. */
   get hasChildren(): boolean {
-    return [...this.#executor.pending()].some(({ onCancel }) => onCancel !== null);
+    return [...this.#executor.operations.pending()].some(({ onCancel }) => onCancel !== null);
   }
 
   /** Creates the step of a node. One with a compensation is retried after the graph has failed, because the compensation needs its result. */
@@ -132,7 +136,7 @@ export class GraphSupport {
 
   /** Has the next step or scope of a node use and update `keys`, until the returned function is called. */
   useKeys(kind: "step" | "scope", name: string, keys: NodeKeys): () => void {
-    const { running } = (this.#executor.retriedKeys ??= new RetriedKeys());
+    const { running } = (this.retriedKeys ??= new RetriedKeys());
     const segment = scopeSegment(name, this.#calls.scope.count(countedAs(kind, name), 0));
     const head = kind === "step" ? `step:${segment}` : segment;
     running.set(head, keys);
@@ -146,14 +150,12 @@ export class GraphSupport {
     scope: (abortSignal?: AbortSignal) => Promise<T>,
   ): Promise<T> {
     const head = scopeSegment(name, this.#calls.scope.count(countedAs("scope", name), 0));
-    return (
-      this.#executor.retriedKeys?.openChildren(head, choice, this.#executor)?.run(scope) ?? scope()
-    );
+    return this.retriedKeys?.openChildren(head, choice, this.#executor)?.run(scope) ?? scope();
   }
 
   /** True while the function consumes the events that a pause has held. */
   get isInPause(): boolean {
-    return this.#executor.isInPause === true;
+    return this.#executor.pause.isInPause;
   }
 
   /** Has the leader call `check` and record its verdict, once in a run. Rejects with what it throws. Is not cancelled with the run. */
@@ -166,11 +168,11 @@ export class GraphSupport {
         return { type: "failure", failure: failureOf(error) };
       }
     };
-    const { operations, now: calledAt } = this.#executor;
+    const { operations, events } = this.#executor;
     const [name, scope] = ["raftwork:result", operations.root.unbound()];
     const key = `${countedAs("condition", name)}#0`;
-    return this.#executor.create({ key, name, scope, work: { type: "verdict", decide }, calledAt })
-      .promise;
+    const work = { type: "verdict", decide } as const;
+    return this.#executor.create({ key, name, scope, work, calledAt: events.now }).promise;
   }
 
   /** Index of the last event consumed. */
@@ -180,12 +182,12 @@ export class GraphSupport {
 
   /** Returns the run's pending operations. */
   pending(): Iterable<Operation> {
-    return this.#executor.pending();
+    return this.#executor.operations.pending();
   }
 
-  /** Has the leader call `read` after this turn, and record its result in the state. */
-  noteDeadLetters(read: () => DeadLettersNote | null): void {
-    this.#executor.lead.readDeadLetters = read;
+  /** Has the leader call `read` after this turn, and record its result in the state. The leader passes null when it does so. */
+  noteDeadLetters(read: (() => DeadLettersNote | null) | null): void {
+    this.readDeadLetters = read;
   }
 
   /** Key of the operation that was created last. */
@@ -213,7 +215,7 @@ export class GraphSupport {
     if (Object.keys(metadata).length === 0) return;
     const { own, startsNoHandler = false } = this.#executor.call.metadata ?? {};
     const shown = Object.freeze({ ...own, ...metadata });
-    this.#executor.setMetadata({ own, shown, startsNoHandler });
+    this.#executor.call.setMetadata({ own, shown, startsNoHandler });
   }
 
   /** Continues the graph as a new run, and returns the error that ends the function. @throws {PayloadTooLargeError} */
@@ -247,12 +249,12 @@ export class GraphSupport {
 
   /** Called when the graph fails under replay rules 0 and 1, whose undo is no saga. */
   threw(error: unknown): void {
-    this.#executor.threw(error);
+    this.#executor.call.useThrows().open(error);
   }
 
   /** Called when the flow of a node has thrown. The graph may go on. */
   handled(error: unknown, nodeName: string): void {
-    const throws = (this.#executor.throws ??= new OpenThrows(this.#executor));
+    const throws = this.#executor.call.useThrows();
     throws.handled.set(`${escapeName(nodeName)}#`, { error, seq: this.eventIndex });
   }
 
@@ -288,7 +290,7 @@ export class GraphSupport {
       operation.waitsForGraph = () => {
         if (inherited("wait").length === 0) return false;
         // The gate may ask many times, and one timer for each would multiply.
-        if (!isCheckDue) executor.delay(check, CHILDREN_CHECK_MS);
+        if (!isCheckDue) executor.owner.delay(check, CHILDREN_CHECK_MS);
         isCheckDue = true;
         return true;
       };

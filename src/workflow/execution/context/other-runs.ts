@@ -119,7 +119,7 @@ export function startChild(
   const { work, encoded } = startWork(calls, startArguments, { field, child });
   const name = nameOf(value);
   const base = countedAs("child", name);
-  const children = calls.executor.retriedKeys?.childrenAround(calls.scope.path);
+  const children = calls.executor.call.graph?.retriedKeys?.childrenAround(calls.scope.path);
   const inputHash = children && hashOf(encoded);
   const asked = {
     definition,
@@ -252,7 +252,7 @@ function takeOverChild(
     const result = executor.decode(() => unwrapResult(workflowId, ending));
     return new CompletedChildHandle(calls, target, result);
   }
-  const wait = executor.retriedKeys?.waits.get(earlier);
+  const wait = executor.call.graph?.retriedKeys?.waits.get(earlier);
   invariant(wait !== undefined, `no operation waits for the running child ${workflowId}`);
   // The wait moves to this scope, whose timeout or saga must cancel the child.
   const { key, name, calledAt, work } = wait;
@@ -297,7 +297,7 @@ export function startOther(
           historyLimits: call.historyLimits,
         });
         const started = outcome === "started";
-        const { now } = calls.executor;
+        const { now } = calls.executor.events;
         const knownAt = (): number => now;
         return new StartedHandle(calls, { definition, workflowId, runNumber, knownAt }, started);
       },
@@ -331,8 +331,8 @@ function awaitChild(
   work: OperationWork,
 ): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
   // A fork may start a copied child again, so only its end gives a time.
-  let knownAt = work.type === "child" && work.copied === null ? executor.now : undefined;
-  const waits = executor.retriedKeys?.waits;
+  let knownAt = work.type === "child" && work.copied === null ? executor.events.now : undefined;
+  const waits = executor.call.graph?.retriedKeys?.waits;
   const operation = executor.create({
     key,
     name,
@@ -342,7 +342,7 @@ function awaitChild(
     hooks: {
       answered: (event) => {
         if (event.type !== "ChildEnded") return undefined;
-        knownAt = executor.now;
+        knownAt = executor.events.now;
         if (waits?.delete(child) && event.status === "completed") child.end = ownCopy(event.end);
         const { cancelledBy } = scope;
         // The child was cancelled as requested.
@@ -351,7 +351,7 @@ function awaitChild(
         if (last.type === "RunFail" && last.hasGoneOn === true) {
           // What the child did after its failure counts as a later call of this function.
           executor.operations.lastEffectKey = "";
-          executor.retriedKeys?.childrenAround(key)?.called(`${key}+`);
+          executor.call.graph?.retriedKeys?.childrenAround(key)?.called(`${key}+`);
         }
         return unwrapResult(child.workflowId, endingOf(event.status, last));
       },

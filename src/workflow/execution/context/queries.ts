@@ -4,6 +4,7 @@
  * Invariant: a query changes nothing. It runs between two turns, context calls are refused meanwhile, and conditions are not evaluated
  * after it.
  */
+
 import { types } from "node:util";
 import {
   HandlerNotFoundError,
@@ -14,6 +15,7 @@ import { decodePayload, encodeChecked } from "../../../model/values/payload-code
 import { SmallMap } from "../../../util/small-map.ts";
 import type { RunExecutor } from "../executor.ts";
 import type { Scope } from "../scope.ts";
+import type { ContextHost } from "./context-host.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 
 /** The handler for one query name. */
@@ -80,7 +82,7 @@ export function handleQueries(
   name: string,
   answer: (input: never) => unknown,
 ): void {
-  if (executor.isDropped) return;
+  if (executor.state === "dropped") return;
   executor.queries.handle(name, { scope, answer: answer as (input: unknown) => unknown });
 }
 
@@ -97,9 +99,10 @@ export function answerQuery(
 ): Uint8Array {
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
-  const waits = mayWait && !executor.defersEvents;
+  const waits = mayWait && !executor.pause.defersEvents;
   // Only the next run reflects the messages that were sent meanwhile.
-  const isStale = executor.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
+  const isStale =
+    executor.call.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
   if (waits && follow && isStale) return QUERY_NEXT_RUN;
   // Later messages wait until the leader has validated an update that arrived before its handler.
   if (waits && executor.signals.verdict !== null) return QUERY_NEXT_RUN;
@@ -122,8 +125,8 @@ export function answerQuery(
 }
 
 /** True while the function waits only for the first values of variables. It usually registers its handlers next. */
-export function isOpeningVariables(executor: RunExecutor): boolean {
-  const pending = [...executor.pending()];
+export function isOpeningVariables(executor: ContextHost): boolean {
+  const pending = [...executor.operations.pending()];
   return pending.length > 0 && pending.every(({ key }) => FIRST_VALUE.test(key));
 }
 

@@ -278,7 +278,7 @@ export function openVariable<T>(
         rules.waitsForCleanUp && scope.cancelledBy !== null && executor.cleanUp.isShielding;
       if (!isShielded) return calls.create(base, { name, work, hooks }).promise;
       const key = `${scope.path}${base}#${scope.countShielded(base)}`;
-      const calledAt = executor.now;
+      const calledAt = executor.events.now;
       return executor.create({ key, name, scope: scope.unbound(), work, calledAt, hooks }).promise;
     },
   });

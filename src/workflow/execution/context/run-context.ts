@@ -37,10 +37,10 @@ import { type Duration, timeToMs } from "../../../util/duration.ts";
 import { caught, type Logger } from "../../../util/logger.ts";
 import { hexOfId } from "../../../util/slab.ts";
 import { catchRejection } from "../../../util/thenable.ts";
-import type { RunExecutor } from "../executor.ts";
 import { countedAs, handlersAround, type RunRandom, type Scope } from "../scope.ts";
 import { AgentSupport } from "./agent-support.ts";
 import { setAttributes } from "./attributes.ts";
+import type { ContextHost } from "./context-host.ts";
 import type { GraphSupport } from "./graph-support.ts";
 import { getOther, type ScheduledStart, startChild, startOther } from "./other-runs.ts";
 import { makePromise, type PromiseOptions, rejectOther, resolveOther } from "./promises.ts";
@@ -59,7 +59,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   readonly runNumber: number;
   readonly workflowName: string;
   readonly workflowVersion: number;
-  readonly #executor: RunExecutor;
+  readonly #executor: ContextHost;
   readonly #scope: Scope;
   readonly #calls: ScopeOperations;
   /** The enclosing saga; null if there is none. */
@@ -67,7 +67,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** `outer` holds the values inherited from an enclosing context, if there is one. */
   constructor(
-    executor: RunExecutor,
+    executor: ContextHost,
     scope: Scope,
     outer: { readonly runId: string; readonly saga: SagaRun | null } | null = null,
   ) {
@@ -92,10 +92,10 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get history(): RunHistory {
-    const { consumedThrough, historyBytes, continuation } = this.#executor;
+    const { consumedThrough, events, continuation } = this.#executor;
     return Object.freeze({
       length: consumedThrough + 1,
-      bytes: historyBytes,
+      bytes: events.historyBytes,
       continueAsNewSuggested: continuation.isSuggested,
     });
   }
@@ -107,9 +107,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get abortSignal(): AbortSignal {
-    return this.#scope.abortSignal((error) => {
-      this.#executor.listenerFailed(error);
-    });
+    return this.#scope.abortSignal((error) => this.#executor.inspector.listenerFailed(error));
   }
 
   whenLive(fn: () => void): void {
@@ -122,7 +120,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     // Predicates and queries may read the time, although they may not use the rest of the context.
     const { state } = this.#executor;
     if (state !== "evaluating" && state !== "querying") this.#executor.enter("ctx.now()");
-    return this.#executor.now;
+    return this.#executor.events.now;
   }
 
   random(): number {
@@ -214,7 +212,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     assertFunction(fn, "ctx.scope: fn");
     const run = (scope: Scope): Promise<T> => fn(this.#nested(scope));
     const running = runScope(this.#calls, { name, run, ...scopeBounds(this.#executor, options) });
-    return this.#executor.trackPart(running, this.#calls.scope);
+    return this.#calls.trackPart(running);
   }
 
   map<Item, T>(
@@ -232,7 +230,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
       concurrency: checkConcurrency(options),
       run: (scope, item, index) => fn(this.#nested(scope), item, index),
     });
-    return this.#executor.trackPart(mapped, this.#calls.scope);
+    return this.#calls.trackPart(mapped);
   }
 
   promise<T = unknown>(name: string, options?: PromiseOptions): DurablePromise<T> {
@@ -253,13 +251,13 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   isPatched(id: string): boolean {
     this.#executor.enter("ctx.isPatched()");
     assertWellFormed(id, "ctx.isPatched: id");
-    return this.#executor.patches.isPatched(id);
+    return this.#executor.usePatches().isPatched(id);
   }
 
   patched(id: string): Promise<boolean> {
     this.#executor.enter("ctx.patched()");
     assertWellFormed(id, "ctx.patched: id");
-    return this.#executor.patches.patched(id);
+    return this.#executor.usePatches().patched(id);
   }
 
   setAttributes(changes: AttributeChanges): Promise<void> {
@@ -280,7 +278,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** Only the interpreter of graphs calls it, once. */
   graphHost(): GraphSupport {
-    return this.#executor.graphHost();
+    return this.#executor.call.graphStarted();
   }
 
   /** Only built-in workflows read it. */
@@ -290,7 +288,6 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   /** Only `durable` of raftwork/ai calls it. */
   agentHost(): AgentSupport {
-    this.#executor.hasAgents = true;
     return AgentSupport.of(this.#executor);
   }
 
@@ -324,7 +321,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
       const child = await this.startChild(definition, ...args);
       return child.waitForCompletion();
     };
-    return this.#executor.trackPart(run(), this.#calls.scope);
+    return this.#calls.trackPart(run());
   }
 
   startWorkflow<W extends AnyWorkflow>(
@@ -403,7 +400,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
  * `ctx.whenLive`: calls `fn` only while the run is live, not on replay or on other nodes. The workflow's control flow must not depend on
  * it. `fn` may use only the time from the context.
  */
-function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
+function callWhenLive(executor: ContextHost, fn: () => unknown): void {
   if (!executor.isLive) return;
   const failed = (error: unknown): void => {
     executor.logger.warn(caught(error), "a function passed to ctx.whenLive threw");

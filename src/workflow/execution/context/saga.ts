@@ -123,7 +123,7 @@ export class SagaRun {
     cause: unknown,
     hooks?: UndoHooks,
   ): Promise<void> {
-    const thrown = executor.threw(cause);
+    const thrown = executor.call.useThrows().open(cause);
     const what = `Saga ${JSON.stringify(this.#name)}`;
     const failedWith = new CancelledError({ what, reason: "a part of it has failed" });
     if (this.#earlier === null) await scope.saga?.leave(failedWith);
@@ -134,7 +134,7 @@ export class SagaRun {
       await Promise.allSettled(this.#earlier.sagas);
     }
     if (hooks !== undefined) await hooks.left();
-    executor.fork?.undoing(scope);
+    executor.call.fork?.undoing(scope);
     const compensations = this.#compensations.toReversed();
     const inner = [...(scope.saga?.innerFailures ?? [])].filter((error) => error !== cause);
     const errors = [...(hooks?.errors ?? []), ...inner.flatMap((error) => error.errors)];
@@ -151,7 +151,7 @@ export class SagaRun {
     };
     const shield = { name: "undo", run, isShielded: true, timeoutMs: null, isInner: true };
     if (compensations.length > 0) await runScope(new ScopeOperations(executor, scope), shield);
-    executor.throws?.all.delete(thrown);
+    executor.call.throws?.all.delete(thrown);
     if (errors.length === 0) return;
     throw notedForAgents(executor, new SagaFailedError({ sagaName: this.#name, errors, cause }));
   }
@@ -186,19 +186,19 @@ export interface SagaCall<T> {
 /** Runs a saga as a scope inside that of the calls. */
 export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCall<T>): Promise<T> {
   const { executor } = calls;
-  const { rules, isCleaningUp } = executor.call;
+  const { rules, isCleaningUp, fork } = executor.call;
   if (isCleaningUp && calls.scope.shieldBelow(null) === null && calls.scope.cancelledBy === null) {
     return forever();
   }
   const saga = new SagaRun(name, outer, rules);
   const runOrUndo = async (scope: Scope): Promise<T> => {
     const cleanUp = rules.waitsForCleanUp ? new SagaCleanUp(executor, scope) : null;
-    (executor.openSagas ??= new Map()).set(scope, saga);
+    executor.cleanUp.sagaOpened(scope, saga);
     try {
       if (cleanUp === null) return await run(scope, saga);
       const result = await Promise.race([run(scope, saga), cleanUp.interrupted]);
       if (scope.hasLateResult || cleanUp.isLeft) throw scope.cancelledBy;
-      if (executor.fork?.undone.has(scope.path) === true) throw executor.fork.undoneError;
+      if (fork?.undone.has(scope.path) === true) throw fork.undoneError;
       return result;
     } catch (error) {
       // Continue-as-new is not a failure: the next run builds on the completed steps.
@@ -206,7 +206,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
       await saga.undo(new ScopeOperations(executor, scope), error);
       throw error;
     } finally {
-      executor.openSagas.delete(scope);
+      executor.cleanUp.openSagas?.delete(scope);
       cleanUp?.close();
     }
   };
@@ -216,7 +216,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
         executor.cleanUp.uncaught(error, calls.scope);
       }
       if (scope.saga?.isAbandoned === true && calls.scope.cancelledBy === null) return forever();
-      if (executor.fork === null || error !== executor.fork.undoneError) throw error;
+      if (fork === null || error !== fork.undoneError) throw error;
       // The error that ended the old run comes first.
       return executor.cleanUp
         .undone()
@@ -226,7 +226,7 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
   const runIt = (): Promise<T> =>
     runScope(calls, { name, run: rules.waitsForCleanUp ? runWatched : runOrUndo, ...bounds });
   const promise = outer === null ? runIt() : outer.runInner(saga, runIt);
-  return executor.trackPart(promise, calls.scope);
+  return calls.trackPart(promise);
 }
 
 /** True if the error of a saga comes too late to change how the function, or the saga around it, ends. */

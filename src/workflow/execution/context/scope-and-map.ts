@@ -1,4 +1,5 @@
 /** `ctx.scope` and `ctx.map`: named parts of a run whose operations have their own keys and are cancelled together. */
+
 import type { ScopeOptions } from "../../../api/context.ts";
 import { checkAfterFailure, describeValue, optionsObject } from "../../../api/options.ts";
 import { checkedSignal } from "../../../api/start-request.ts";
@@ -11,9 +12,9 @@ import {
 import type { AfterFailure } from "../../../model/commands/call-facts.ts";
 import { isInstance } from "../../../model/failure.ts";
 import { cameFrom } from "../error-sources.ts";
-import type { RunExecutor } from "../executor.ts";
 import { NEVER, type Operation } from "../operation.ts";
 import { countedAs, type Scope, scopeSegment } from "../scope.ts";
+import type { ContextHost } from "./context-host.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { checkBoolean, timerMs } from "./scope-operations.ts";
 
@@ -45,7 +46,7 @@ export interface MapCall<Item, T> {
 }
 
 /** Parses the options of `ctx.scope`. @throws {InvalidArgumentError} */
-export function scopeBounds(executor: RunExecutor, options: ScopeOptions | undefined): ScopeBounds {
+export function scopeBounds(executor: ContextHost, options: ScopeOptions | undefined): ScopeBounds {
   const field = "ctx.scope: options";
   const known = ["timeout", "shield", "abortSignal", "afterFailure"];
   const { timeout, shield, abortSignal, afterFailure } = optionsObject(field, options, { known });
@@ -84,12 +85,12 @@ export function checkConcurrency(
 /** Runs a scope inside that of the calls. Settles when its function has. */
 export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise<T> {
   const { executor, scope } = calls;
-  return executor.isDropped ? NEVER : runInside(executor, scope, call);
+  return executor.state === "dropped" ? NEVER : runInside(executor, scope, call);
 }
 
-async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCall<T>): Promise<T> {
+async function runInside<T>(executor: ContextHost, parent: Scope, call: ScopeCall<T>): Promise<T> {
   const { name, isShielded, timeoutMs, abortSignal, afterFailure } = call;
-  executor.markerOrder?.counted(parent, countedAs("scope", name));
+  executor.patches?.order.counted(parent, countedAs("scope", name));
   const number = parent.count(countedAs("scope", name));
   if (parent.cancelledBy !== null && !isShielded) throw parent.cancelledBy;
   if (abortSignal?.aborted === true) throw abortedBy(name, abortSignal);
@@ -146,7 +147,7 @@ interface ScopeTimer {
 }
 
 function scopeTimer(
-  executor: RunExecutor,
+  executor: ContextHost,
   scope: Scope,
   timed: { parent: Scope; name: string; number: number; timeoutMs: number },
 ): ScopeTimer {
@@ -165,7 +166,7 @@ function scopeTimer(
     name,
     scope,
     work: { type: "timer", due: { durationMs: timeoutMs } },
-    calledAt: executor.now,
+    calledAt: executor.events.now,
     hooks: { fired },
     isInner: true,
   });
@@ -175,13 +176,13 @@ function scopeTimer(
 /** Runs a map. The first error rejects it; items in progress continue, and no others start. */
 export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>): Promise<T[]> {
   const { executor, scope: parent } = calls;
-  if (executor.isDropped) return NEVER;
+  if (executor.state === "dropped") return NEVER;
   const { name, items, concurrency } = call;
-  executor.markerOrder?.counted(parent, countedAs("scope", name));
+  executor.patches?.order.counted(parent, countedAs("scope", name));
   const reserved = parent.reserve(countedAs("scope", name), items.length);
   if (parent.cancelledBy !== null) return Promise.reject(parent.cancelledBy);
   if (items.length === 0) return Promise.resolve([]);
-  const { follows } = executor;
+  const { follows } = executor.operations;
   const seenThrough = parent.item?.seenThrough ?? executor.consumedThrough;
   return new Promise((resolve, reject) => {
     const results: T[] = [];
@@ -191,7 +192,7 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
     const runItem = async (index: number, item: Item): Promise<void> => {
       const scope = parent.openReserved(reserved, name, seenThrough);
       // An item follows the call of the map, whichever other item has made room for it.
-      executor.follows = follows;
+      executor.operations.follow(follows);
       try {
         results[index] = await call.run(scope, item, index);
         done += 1;

@@ -4,26 +4,29 @@
  */
 
 import { describeValue, optionsObject } from "../../../api/options.ts";
-import { InvalidArgumentError } from "../../../errors/index.ts";
+import { InvalidArgumentError, SagaFailedError } from "../../../errors/index.ts";
+import { isInstance } from "../../../model/failure.ts";
 import {
   type Duration,
   invalidDuration,
   isLongForm,
   parseTimeLeft,
 } from "../../../util/duration.ts";
-import type { RunExecutor } from "../executor.ts";
-import type { Operation, OperationOptions, OperationWork } from "../operation.ts";
+import { caught } from "../../../util/logger.ts";
+import { NEVER, type Operation, type OperationOptions, type OperationWork } from "../operation.ts";
+import { hasListener, isUnused, suppressUnhandled, trackListeners } from "../promise-listeners.ts";
 import type { Scope } from "../scope.ts";
+import type { ContextHost } from "./context-host.ts";
 
 /** Options of an operation, apart from those that its scope supplies. */
 type CallOptions = Pick<OperationOptions, "name" | "work" | "hooks">;
 
 /** The calls of one scope of a run. */
 export class ScopeOperations {
-  readonly executor: RunExecutor;
+  readonly executor: ContextHost;
   readonly scope: Scope;
 
-  constructor(executor: RunExecutor, scope: Scope) {
+  constructor(executor: ContextHost, scope: Scope) {
     this.executor = executor;
     this.scope = scope;
   }
@@ -31,9 +34,26 @@ export class ScopeOperations {
   /** Creates the next operation of the counter `base`, such as `step:charge`. */
   create(base: string, { name, work, hooks }: CallOptions): Operation {
     const { scope, executor } = this;
-    executor.markerOrder?.counted(scope, base);
+    executor.patches?.order.counted(scope, base);
     const key = `${scope.path}${base}#${scope.count(base)}`;
-    return executor.create({ key, name, scope, work, calledAt: executor.now, hooks });
+    return executor.create({ key, name, scope, work, calledAt: executor.events.now, hooks });
+  }
+
+  /** Tracks the listeners of the promise of a scope, a map, a saga or a child, and reports a failure that no code awaits. */
+  trackPart<P extends Promise<unknown>>(promise: P): P {
+    const { executor, scope } = this;
+    if (Object.is(promise, NEVER)) return promise;
+    void suppressUnhandled(promise, (error) => {
+      if (isInstance(error, SagaFailedError) && !hasListener(promise))
+        executor.cleanUp.uncaught(error, scope);
+      // No other log line has an error that the function of a scope threw. `return promise` listens only after a microtask.
+      queueMicrotask(() => {
+        if (executor.isLive && isUnused(promise))
+          executor.logger.warn(caught(error), "a context call failed before it was awaited");
+      });
+    });
+    const isTracked = executor.call.rules.tracksAllRaces && executor.state !== "dropped";
+    return isTracked ? trackListeners(promise, true) : promise;
   }
 }
 
@@ -42,7 +62,7 @@ export class ScopeOperations {
  * @throws {InvalidArgumentError} for invalid options.
  */
 export function waitWork(
-  executor: RunExecutor,
+  executor: ContextHost,
   call: string,
   options: { timeout: Duration } | undefined,
 ): OperationWork {
@@ -53,9 +73,9 @@ export function waitWork(
 }
 
 /** Parses the duration of a timer, which may come from a run's input. @throws {InvalidArgumentError} */
-export function timerMs(executor: RunExecutor, duration: Duration, field: string): number {
+export function timerMs(executor: ContextHost, duration: Duration, field: string): number {
   const needsMarker = isLongForm(duration) && !executor.call.rules.acceptsLongDurations;
-  if (needsMarker && !executor.patches.isPatched("raftwork:long-durations"))
+  if (needsMarker && !executor.usePatches().isPatched("raftwork:long-durations"))
     throw invalidDuration(duration, field);
   return parseTimeLeft(duration, field);
 }

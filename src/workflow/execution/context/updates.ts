@@ -5,6 +5,7 @@
  * Invariant: a validator never runs in a replay. It runs before the update is in the log or, for an update that was accepted before the
  * function was called, or that is exclusive, on the leader when the update's turn comes; that verdict is in the history.
  */
+
 import { optionsObject } from "../../../api/options.ts";
 import { withContextAdvice } from "../../../api/parameter-order.ts";
 import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../../errors/index.ts";
@@ -18,6 +19,7 @@ import { failedSagaIn } from "../run-ending.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { ReceivedSignal, SignalHandler } from "../signals.ts";
 import { callHandler } from "../unhandled.ts";
+import type { ContextHost } from "./context-host.ts";
 import { assertNoPromise, isOpeningVariables, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 import { assertFunction, checkBoolean } from "./scope-operations.ts";
@@ -58,13 +60,13 @@ export function handleUpdates(
   name: string,
   handling: UpdateHandling,
 ): void {
-  if (executor.isDropped) return;
+  if (executor.state === "dropped") return;
   executor.signals.handle(name, handlerOf({ executor, scope }, name, handling), "update");
 }
 
 /** Answers the update that came with a run's start with a HandlerNotFoundError, unless the function is about to register a handler. */
 export async function maybeRefuseFirst(
-  executor: RunExecutor,
+  executor: ContextHost,
   { name, isUnvalidated }: Update,
 ): Promise<void> {
   const { call, signals, operations } = executor;
@@ -78,7 +80,7 @@ export async function maybeRefuseFirst(
   signals.passUpdate(name, handlerOf({ executor, scope }, name, handling));
 }
 
-function handlerNotFound({ run, signals }: RunExecutor, name: string): HandlerNotFoundError {
+function handlerNotFound({ run, signals }: ContextHost, name: string): HandlerNotFoundError {
   const call = `update ${JSON.stringify(name)}`;
   return new HandlerNotFoundError({
     workflowId: run.workflowId,
@@ -100,7 +102,8 @@ function handlerOf(
     isExclusive,
     validateLater: isExclusive ? undefined : verdict,
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
-      const { fork, signals } = executor;
+      const { signals } = executor;
+      const { fork } = executor.call;
       const key = inner.path.slice(0, -1);
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
       let { refusal } = received;
@@ -126,7 +129,7 @@ function handlerOf(
 
 /** Creates the operation by which the leader validates an update. It resolves with the validator's error, or with undefined. */
 function verdictOn(
-  executor: RunExecutor,
+  executor: ContextHost,
   { name, payload: input }: ReceivedSignal,
   validate: (input: unknown) => unknown,
 ): Operation {
@@ -149,12 +152,12 @@ function verdictOn(
     name,
     scope: root.unbound(),
     work: { type: "verdict", decide },
-    calledAt: executor.now,
+    calledAt: executor.events.now,
   });
 }
 
 function callValidator(
-  executor: RunExecutor,
+  executor: ContextHost,
   validate: (input: unknown) => unknown,
   { name, input }: Pick<Question, "name" | "input">,
 ): void {
@@ -168,7 +171,7 @@ function callValidator(
  * run with a saga that could not be undone must not end as cancelled.
  */
 async function outcomeOf(
-  executor: RunExecutor,
+  executor: ContextHost,
   { name, scope }: { readonly name: string; readonly scope: Scope },
   call: () => Promise<unknown>,
 ): Promise<{ readonly outcome: Outcome; readonly thrown?: Thrown | undefined }> {
@@ -187,14 +190,14 @@ async function outcomeOf(
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
     const failure = failureOf(withContextAdvice(error));
     // A handler whose result is too large here has had its effect, and the limit may differ between nodes.
-    const thrown = hasReturned ? undefined : executor.threw(error);
+    const thrown = hasReturned ? undefined : executor.call.useThrows().open(error);
     return { outcome: { type: "failure", failure }, thrown };
   }
 }
 
 /** Resolves when the result is committed. The run does not end before that. */
 async function answer(
-  executor: RunExecutor,
+  executor: ContextHost,
   scope: Scope,
   { name, number, requestId, outcome }: ReceivedSignal & { readonly outcome: Outcome },
   thrown: Thrown | undefined,
@@ -205,7 +208,7 @@ async function answer(
     // The result is committed even if the run is cancelled.
     scope: scope.unbound(),
     work: { type: "assign", outcome, requestId },
-    calledAt: executor.now,
+    calledAt: executor.events.now,
   });
   try {
     await operation.promise;
@@ -214,7 +217,7 @@ async function answer(
   } catch {
     // The error belongs to the update's caller.
   }
-  if (thrown !== undefined && thrown.answered === undefined) executor.throws?.all.delete(thrown);
+  if (thrown && thrown.answered === undefined) executor.call.throws?.all.delete(thrown);
 }
 
 /**
@@ -233,7 +236,7 @@ export function validateUpdate(
   const { workflowId } = executor.run;
   if (executor.continuation.defers || executor.signals.verdict !== null) return QUERY_NEXT_RUN;
   // The function has ended, so its validator would check stale state.
-  if (executor.ending !== null || executor.call.isCleaningUp) {
+  if (executor.call.ending !== null || executor.call.isCleaningUp) {
     const call = `update ${JSON.stringify(name)}`;
     throw new RunEndedError({ workflowId, call, status: "about to end" });
   }
@@ -247,12 +250,14 @@ export function validateUpdate(
   }
   // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
   const isExclusive = handler?.isExclusive === true;
-  const isBehind = isExclusive && (executor.signals.isLocked || executor.defersEvents);
+  const isBehind = isExclusive && (executor.signals.isLocked || executor.pause.defersEvents);
   const validate = isBehind ? undefined : handler?.validate;
   if (validate !== undefined) {
     try {
       // The validator cannot see the effect of a held update, so it could accept two that conflict.
-      if (executor.holdsUpdates) throw new Error(HELD);
+      const { pause, events } = executor;
+      if (pause.defersEvents && events.find(({ command }) => command.type === "Update"))
+        throw new Error(HELD);
       callValidator(executor, validate, { name, input });
     } catch (cause) {
       throw new UpdateRefusedError({ workflowId, updateName: name, cause });

@@ -8,12 +8,12 @@ import { assertWellFormed, SCHEDULE_WORKFLOW } from "../../../model/base/names.t
 import type { Signal, Update } from "../../../model/commands/command.ts";
 import { decodePayload } from "../../../model/values/payload-codec.ts";
 import type { Duration } from "../../../util/duration.ts";
-import type { RunExecutor } from "../executor.ts";
 import { NEVER, Operation, type OperationWork } from "../operation.ts";
-import { suppressUnhandled, whenObservedAgain } from "../promise-listeners.ts";
+import { suppressUnhandled, trackUnder, whenObservedAgain } from "../promise-listeners.ts";
 import { countedAs, type Scope } from "../scope.ts";
 import type { EventPosition, ReceivedSignal } from "../signals.ts";
 import { callHandler, noteTaken } from "../unhandled.ts";
+import type { ContextHost } from "./context-host.ts";
 import {
   assertFunction,
   checkBoolean,
@@ -30,7 +30,7 @@ export function waitForCondition(
   const { executor, scope } = calls;
   assertFunction(predicate, "ctx.condition: predicate");
   const work = conditionWork(executor, options);
-  if (executor.isDropped) return NEVER;
+  if (executor.state === "dropped") return NEVER;
   if (scope.cancelledBy === null) {
     const answer = executor.evaluate(predicate);
     if (answer.type !== "open") {
@@ -39,7 +39,7 @@ export function waitForCondition(
         answer.type === "holds"
           ? Promise.resolve(true)
           : suppressUnhandled(Promise.reject(answer.error));
-      return executor.trackListeners(settled);
+      return trackUnder(executor.call.rules, settled);
     }
   }
   const hooks = { fired: () => false };
@@ -51,14 +51,14 @@ export function waitForCondition(
 
 /** A duration counts from when a leader sets its timer, which may be after an outage. A schedule waits for a time, so it gets a deadline. */
 function conditionWork(
-  executor: RunExecutor,
+  executor: ContextHost,
   options: { timeout: Duration } | undefined,
 ): OperationWork {
-  const { run, now } = executor;
+  const { run, events } = executor;
   const work = waitWork(executor, "ctx.condition", options);
   if (run.workflowName !== SCHEDULE_WORKFLOW || work.type !== "timer") return work;
   if (!("durationMs" in work.due)) return work;
-  return { type: "timer", due: { deadlineMs: Math.ceil(now + work.due.durationMs) } };
+  return { type: "timer", due: { deadlineMs: Math.ceil(events.now + work.due.durationMs) } };
 }
 
 /** `ctx.waitForSignal`. */
@@ -78,11 +78,12 @@ export function waitForSignal<P>(
   if (buffered !== undefined) {
     scope.count(base);
     const taken = executor.decode<P>(() => decodePayload(buffered.payload, `signal ${name}`));
-    return executor.trackListeners(taken);
+    return trackUnder(executor.call.rules, taken);
   }
   // Pending operations may be in a race with this wait.
   if (!signals.hasOpenWait) {
-    for (const { promise } of executor.pending()) void executor.trackListeners(promise);
+    for (const { promise } of executor.operations.pending())
+      void trackUnder(executor.call.rules, promise);
   }
   const operation = calls.create(base, { name, work });
   if (!operation.isSettled) {
@@ -99,7 +100,7 @@ export function waitForSignal<P>(
 }
 
 /** Passes buffered signals to waits, oldest first and one per turn, because a wait may be in a race that another has won. */
-export async function takeBuffered(executor: RunExecutor): Promise<void> {
+export async function takeBuffered(executor: ContextHost): Promise<void> {
   const { signals, conditions, operations } = executor;
   if (signals.isTaking) return;
   signals.isTaking = true;
@@ -114,7 +115,7 @@ export async function takeBuffered(executor: RunExecutor): Promise<void> {
 
 /** Passes a signal or an update to its handler or to a pending wait. */
 export function deliverMessage(
-  executor: RunExecutor,
+  executor: ContextHost,
   message: Signal | Update,
   place: EventPosition,
 ): void {
@@ -134,19 +135,19 @@ export function deliverMessage(
 
 /** Settles a wait with its signal. */
 function settleWait(
-  executor: RunExecutor,
+  executor: ContextHost,
   wait: Operation,
   { name, payload, seq }: Pick<ReceivedSignal, "name" | "payload" | "seq">,
 ): void {
   try {
     const value = decodePayload(payload, `signal ${name}`);
     executor.operations.release(wait);
-    executor.follows = wait.follows;
+    executor.operations.follow(wait.follows);
     noteTaken(executor, seq);
     wait.resolve(value);
   } catch (error) {
     // Another version of the code may be able to decode it.
-    executor.block(error instanceof Error ? error : new Error(String(error)));
+    executor.block(error);
   }
 }
 
@@ -175,7 +176,7 @@ export function handleSignals(
   name: string,
   { handle, isExclusive }: SignalHandling,
 ): void {
-  if (executor.isDropped) return;
+  if (executor.state === "dropped") return;
   executor.signals.handle(name, {
     scope,
     isExclusive,
