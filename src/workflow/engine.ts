@@ -17,7 +17,6 @@ import { LEVELS } from "../model/base/levels.ts";
 import type { StepReports } from "../model/commands/step-messages.ts";
 import type { RunName } from "../model/state/state-keys.ts";
 import type { Logger } from "../util/logger.ts";
-import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { AppliedEffects } from "./apply/applied-effects.ts";
 import type { AwaitedRuns } from "./attempt/awaited-runs.ts";
 import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
@@ -72,7 +71,6 @@ export class WorkflowEngine implements ExecutorOwner {
   readonly runStatus: RunStatusReader;
   readonly progress: ProgressWatch;
   readonly awaitedRuns: AwaitedRuns;
-  readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   readonly #userLogger: Logger;
   readonly #listener: EngineListener;
@@ -83,8 +81,6 @@ export class WorkflowEngine implements ExecutorOwner {
   readonly #slots: RunSlots;
   readonly #effects: AppliedEffects;
   readonly #stopWatching: () => void;
-  /** Timers of executors; cleared when the node stops. */
-  readonly #delays = new Set<TimerHandle>();
   /** Suspect runs of a replaced state. The new state may show that they have ended. */
   #formerSuspects: RunName[] = [];
   #stopped = false;
@@ -93,7 +89,6 @@ export class WorkflowEngine implements ExecutorOwner {
     const { scheduler, logger, settings, onFatal } = options;
     this.settings = settings;
     this.awaitedRuns = options.awaitedRuns;
-    this.#scheduler = scheduler;
     this.#logger = logger;
     this.#userLogger = options.userLogger ?? logger;
     this.#listener = options.listener;
@@ -371,8 +366,6 @@ export class WorkflowEngine implements ExecutorOwner {
     if (!this.#stopped) {
       this.#stopped = true;
       this.#turns.stop();
-      for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
-      this.#delays.clear();
       this.#dispatcher.abort(this.#slots.values(), reason);
       this.#stopWatching();
       await this.assigned?.stop(reason);
@@ -479,12 +472,7 @@ export class WorkflowEngine implements ExecutorOwner {
   }
 
   delay(callback: () => void, delayMs: number): void {
-    if (this.#stopped) return;
-    const timer = this.#scheduler.setTimeout(() => {
-      this.#delays.delete(timer);
-      callback();
-    }, delayMs);
-    this.#delays.add(timer);
+    this.#turns.delay(callback, delayMs);
   }
 
   // ---- private

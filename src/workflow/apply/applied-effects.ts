@@ -189,19 +189,11 @@ function firstOwn({ copiedThrough }: ForkOrigin): number {
 }
 
 /** True for commands that settle the operation with their key. */
-function isOutcome(command: Command): command is Extract<Command, { readonly type: OutcomeType }> {
+function isOutcome(command: Command): command is Extract<Command, { readonly key: string }> {
   return OUTCOMES.has(command.type);
 }
 
-type OutcomeType =
-  | "Checkpoint"
-  | "UpdateCompleted"
-  | "AttributesSet"
-  | "PromiseSettled"
-  | "TimerFired"
-  | "Sent";
-
-const OUTCOMES: ReadonlySet<string> = new Set<OutcomeType>([
+const OUTCOMES: ReadonlySet<string> = new Set<Command["type"]>([
   "Checkpoint",
   "UpdateCompleted",
   "AttributesSet",

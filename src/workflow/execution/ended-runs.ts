@@ -200,9 +200,7 @@ export class ReplayedRun implements ExecutorOwner {
   readonly mismatches: DeterminismMismatch[] = [];
   /** False unless the run goes on after the events that are fed. */
   isPatchedAtEnd = (): boolean => false;
-  readonly #scheduler: Scheduler;
   readonly #turns: TurnQueue;
-  readonly #delays = new Set<TimerHandle>();
   readonly #stopWatching: () => void;
   #through = 0;
   #settled: () => void = () => {};
@@ -212,7 +210,6 @@ export class ReplayedRun implements ExecutorOwner {
     const { run, definition, settings, scheduler, guard } = options;
     const { progress = new RunProgress(-1, Infinity) } = options;
     this.settings = settings;
-    this.#scheduler = scheduler;
     this.#turns = new TurnQueue({
       scheduler,
       guard,
@@ -263,8 +260,6 @@ export class ReplayedRun implements ExecutorOwner {
   close(): void {
     this.#stopWatching();
     this.#turns.stop();
-    for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
-    this.#delays.clear();
     this.executor.drop();
   }
 
@@ -302,10 +297,6 @@ export class ReplayedRun implements ExecutorOwner {
   }
 
   delay(callback: () => void, delayMs: number): void {
-    const timer = this.#scheduler.setTimeout(() => {
-      this.#delays.delete(timer);
-      callback();
-    }, delayMs);
-    this.#delays.add(timer);
+    this.#turns.delay(callback, delayMs);
   }
 }

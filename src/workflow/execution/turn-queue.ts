@@ -7,7 +7,7 @@
  * turns; the rest wait for the next one, in order, so that ticks, frames and flushes can run.
  */
 import { atRoot } from "../../util/async-context.ts";
-import type { Scheduler } from "../../util/scheduler.ts";
+import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "./group-times.ts";
 import type { RunGuard } from "./run-guard.ts";
 
@@ -29,6 +29,7 @@ export class TurnQueue {
   readonly #turnBudgetMs: number;
   readonly #times: GroupTimes | undefined;
   readonly #onError: (error: unknown) => void;
+  readonly #delays = new Set<TimerHandle>();
   #waiting: TurnTaker[] = [];
   #head = 0;
   #current: TurnTaker | null = null;
@@ -106,9 +107,21 @@ export class TurnQueue {
     if (count > 0) atRoot(this.#schedule, count);
   }
 
-  /** Stops starting turns. */
+  /** Calls back after `delayMs`, outside of any turn, unless the queue stops first. */
+  delay(callback: () => void, delayMs: number): void {
+    if (this.#stopped) return;
+    const timer = this.#scheduler.setTimeout(() => {
+      this.#delays.delete(timer);
+      callback();
+    }, delayMs);
+    this.#delays.add(timer);
+  }
+
+  /** Stops starting turns, and cancels the delays. */
   stop(): void {
     this.#stopped = true;
+    for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
+    this.#delays.clear();
     this.#waiting = [];
     this.#head = 0;
   }
