@@ -313,6 +313,7 @@ export class CachedRuns {
   }
 
   #executor(slot: RunSlot, { fn, steps }: RegisteredWorkflow): RunExecutor {
+    invariant(slot.executor === null, "a run gets a second executor");
     const { owner } = this.#options;
     const { run, runId, progress } = slot;
     const executor = new RunExecutor({ run, runId, progress, fn, owner, steps });
@@ -342,6 +343,7 @@ export class CachedRuns {
   #evict(slot: RunSlot): void {
     const { run, executor } = slot;
     if (executor === null) return;
+    invariant(slot.closures === 0, "a run is evicted while one of its steps runs here");
     this.#woken.left(slot);
     const { dispatcher, proposals } = this.#options;
     const isBacklog = !this.#isAnchored(slot);
@@ -646,6 +648,7 @@ export class CrashLoopRecovery {
   }
 
   #next(): void {
+    invariant(this.#current === null, "two runs are recovered at the same time");
     const { hydrating, hydrate, isActive, done } = this.#options;
     for (const slot of this.#waiting.size > 0 ? this.#waiting : this.#last) {
       this.#waiting.delete(slot);

@@ -16,6 +16,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import { COMMAND_NAME } from "../../model/base/names.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { withoutTypes } from "../../model/values/payload-codec.ts";
+import { invariant } from "../../util/assert.ts";
 import { detached } from "../../util/async-context.ts";
 import { type Logger, wrapLogger } from "../../util/logger.ts";
 import { CheckpointQueue, Delivery } from "./checkpoint-queue.ts";
@@ -224,6 +225,7 @@ export class RunExecutor implements TurnTaker {
     this.settings.callGuard?.start(this);
     const evaluated = this.#evaluated;
     if (evaluated !== null) {
+      invariant(this.#kept === null, "one turn settles both a condition and a fork's outcome");
       this.#evaluated = null;
       this.operations.release(evaluated.operation);
       // An operation without a key continues the turn before it.

@@ -1,7 +1,7 @@
 /** The pending operations of one run on this node, and what a cancellation does to them. */
 import type { StandardSchemaV1 } from "../../api/standard-schema.ts";
 import { isPromiseKey } from "../../model/base/operation-key.ts";
-import { InvariantError } from "../../util/assert.ts";
+import { InvariantError, invariant } from "../../util/assert.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunCleanUp } from "./clean-up.ts";
 import type { Operation } from "./operation.ts";
@@ -134,6 +134,7 @@ export class OperationTable {
 
   /** Makes a pending step end without further retries; without an error, only if it is parked. */
   stop(operation: Operation, error: Error | null): void {
+    invariant(operation.work.type === "step", "only a step can be stopped");
     operation.stoppedBy = error;
     (this.#stopped ??= []).push(operation);
   }

@@ -5,7 +5,9 @@
  * run's present state, which differ between nodes and in a replay. That part may decide when a step starts, but never which operations the
  * function creates, so contexts cannot see it (context/context-host.ts).
  */
+
 import { heldAt } from "../../machine/queues.ts";
+import { invariant } from "../../util/assert.ts";
 import type { RunExecutor } from "./executor.ts";
 
 /** The part of a pause that is the same on every node and in every replay. */
@@ -55,6 +57,7 @@ export class RunPause implements ReplaySafePause {
   }
 
   stepsStarted(): void {
+    invariant(!this.stopsSteps, "the steps of a paused run are started");
     this.hasResumed = false;
   }
 }

@@ -154,6 +154,7 @@ export class RunProgress {
   }
 
   becomeHydrating({ lastSeq }: ActiveRun, isLeader: boolean): void {
+    invariant(this.isEvicted, "a run is hydrated that is not evicted");
     this.#state = "hydrating";
     this.#hydratedThrough = lastSeq;
     this.#logFrom ??= lastSeq + 1;
@@ -162,6 +163,7 @@ export class RunProgress {
 
   /** The history is read, and the run has an executor. */
   hydrated({ lastSeq }: ActiveRun, isLeader: boolean): void {
+    invariant(this.#state === "hydrating", "a history arrives for a run that is not hydrating");
     this.#state = isLeader ? "catchingUp" : "following";
     this.#catchUpThrough = lastSeq;
     this.#logFrom ??= lastSeq + 1;
@@ -233,6 +235,7 @@ export class RunProgress {
 
   /** This node has lost leadership, and the run has an executor. */
   becomeFollowing(): void {
+    invariant(!this.isEvicted, "an evicted run has an executor");
     this.#state = "following";
   }
 }

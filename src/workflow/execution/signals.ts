@@ -9,9 +9,11 @@
  * Invariant: at most one call of an exclusive handler is in progress. Messages for the others stay
  * buffered, so a continuation carries them over like any message that was not consumed.
  */
+
 import { InvalidArgumentError } from "../../errors/index.ts";
 import type { HistorySize } from "../../model/base/limits.ts";
 import type { ReplayRules } from "../../model/base/replay-rules.ts";
+import { invariant } from "../../util/assert.ts";
 import { ownCopy } from "../../util/slab.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { Operation } from "./operation.ts";
@@ -452,6 +454,7 @@ export class Signals {
 
   /** Counts as a running handler, so that the run does not end meanwhile. */
   async #awaitVerdict(box: Mailbox, update: ReceivedSignal, verdict: Operation): Promise<void> {
+    invariant(this.verdict === null, "two updates wait for their validators at the same time");
     this.verdict = verdict;
     this.#running += 1;
     this.#owner.handlerStarted();
@@ -476,6 +479,7 @@ export class Signals {
     this.#running += 1;
     this.#owner.handlerStarted();
     const isExclusive = handler.isExclusive === true;
+    invariant(!(isExclusive && this.isLocked), "two exclusive handlers run at the same time");
     if (isExclusive) this.isLocked = this.hasLocked = true;
     void this.#run(scope, () => handler.handle(scope, payload, received), isExclusive);
   }

@@ -408,6 +408,7 @@ export class Dispatcher implements TaskOwner, RunEndsOwner {
     if (operation.isSettled || operation.isCommitted) return;
     if (this.term === null || !WORK_KINDS[work.type].hasTask) return;
     const known = slot.tasks.get(key);
+    if (known !== undefined) invariant(known.term === this.term, "a task has outlived its term");
     const wait = executor && this.gate.runWait(slot, executor, operation);
     if (wait === null || (wait === "graph" && known !== undefined)) {
       if (known !== undefined) return known.adopt(operation);
