@@ -179,7 +179,7 @@ function hasGotFurther(executor: RunExecutor, run: SourceRun): boolean {
   const { pending, isComplete, uncancelled = [] } = run;
   const { operations, call, pause } = executor;
   const { fork, ending } = call;
-  if (pending.some((key) => !operations.isCreated(key) && fork?.holds(key) !== true)) return true;
+  if (pending.some((key) => !operations.isCreated(key) && fork?.buffers(key) !== true)) return true;
   if (!isComplete || pause.stopsSteps || pending.length === 0) return false;
   if (uncancelled.some((key) => operations.cancelledChildren?.has(key))) return true;
   const isNew = ({ key }: { key: string }): boolean =>

@@ -441,7 +441,7 @@ export class Interpreter {
     };
     const wait = (scoped: GraphRunContext): Promise<void> => {
       const verdict = scoped.step(nodeName, check, GATE_OPTIONS);
-      this.#support.hold(
+      this.#support.defer(
         () => {
           const node = this.#registered(nodeName);
           const mustWait =
@@ -460,7 +460,7 @@ export class Interpreter {
   #registered(graphNode: string): AnyGraphNode | undefined {
     const node = this.#plan.registered?.get(graphNode);
     if (node !== undefined) return node;
-    this.#plan.registered?.onNext(this.#support.checkHeld);
+    this.#plan.registered?.onNext(this.#support.checkDeferred);
     this.#warnOnce(
       this.#ctx,
       { graphNode },
@@ -528,7 +528,7 @@ export class Interpreter {
     this.#state.apply(nodeName, outcome);
     this.#changes.add({ id, index: this.#support.eventIndex, before, after: this.#state.value });
     if (this.#state.version !== version) {
-      this.#support.checkHeld();
+      this.#support.checkDeferred();
       const err = this.#size.check(this.#state.value, outcome);
       if (err !== null) this.#ctx.logger.warn({ id, err }, TOO_LARGE);
       for (const key of this.#rewritten.check(outcome, this.#ctx.history.bytes))
@@ -583,7 +583,7 @@ export class Interpreter {
     );
     if (node.compensate !== undefined) this.#stepKeys.set(item, this.#support.lastKey);
     if (known === undefined) {
-      this.#support.hold(() => {
+      this.#support.defer(() => {
         const late = this.#registered(nodeName);
         return late === undefined ? null : this.#stepOptionsOf(item.next, late);
       });

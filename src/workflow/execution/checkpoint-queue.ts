@@ -239,7 +239,7 @@ export class Delivery {
   #keyed(event: RunEvent, command: KeyedCommand): string | null {
     const { events, operations, call, inspector } = this.#executor;
     const pending = operations.get(command.key);
-    if (call.fork?.maybeHold(event, command.key) === true) events.take();
+    if (call.fork?.maybeBuffer(event, command.key) === true) events.take();
     else if (pending === undefined) return this.#settledOrUnknown(event, command);
     else if (inspector.fits(pending, event)) {
       // The record of a marker leaves the run's time alone, so that removing the marker from the code does not change `ctx.now()`.

@@ -2,10 +2,10 @@
  * ForkMemory holds what a fork knows about the time after its fork point: the outcomes that it keeps, and the attempts that may have run.
  *
  * A kept outcome is an event of the fork's history that another run made. The function may reach its operation only after other operations
- * have run again, or never. So it is held until the operation exists, and then settles it in a turn of its own, before anything is
+ * have run again, or never. So it is buffered until the operation exists, and then settles it in a turn of its own, before anything is
  * dispatched.
  *
- * Invariant: held outcomes whose operations exist are delivered in the order of the history.
+ * Invariant: buffered outcomes whose operations exist are delivered in the order of the history.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { CancelledError, ForkMismatchError } from "../../errors/index.ts";
@@ -57,8 +57,8 @@ export class ForkMemory {
   readonly #owners: ForkOrigin["dice"];
   readonly #interrupted: ReadonlySet<string>;
   /** By key. A child has two: its start and its end. */
-  readonly #held = new Map<string, RunEvent[]>();
-  /** Keys of held outcomes whose operations may exist. */
+  readonly #buffered = new Map<string, RunEvent[]>();
+  /** Keys of buffered outcomes whose operations may exist. */
   readonly #due = new Set<string>();
 
   constructor(executor: RunExecutor, origin: ForkOrigin, inherited: ForkInheritance) {
@@ -76,8 +76,8 @@ export class ForkMemory {
   }
 
   /** True while an outcome waits for the operation with this key. */
-  holds(key: string): boolean {
-    return this.#held.has(key);
+  buffers(key: string): boolean {
+    return this.#buffered.has(key);
   }
 
   /** True if this fork or one before it has given a step a new idempotency key. */
@@ -87,7 +87,7 @@ export class ForkMemory {
 
   /** Returns the answer of an update that the fork drops; undefined for any other. */
   keptAnswer(key: string): Outcome | undefined {
-    const command = this.#held.get(key)?.[0]?.command;
+    const command = this.#buffered.get(key)?.[0]?.command;
     return command?.type === "UpdateCompleted" ? command.outcome : undefined;
   }
 
@@ -107,11 +107,11 @@ export class ForkMemory {
       : !operations.isCreated(key);
   }
 
-  /** Holds an event if it is kept. */
-  maybeHold(event: RunEvent, key: string): boolean {
+  /** Buffers an event if it is kept. */
+  maybeBuffer(event: RunEvent, key: string): boolean {
     if (!this.isKept(event, key)) return false;
     this.#keptFrom = Math.min(this.#keptFrom, event.seq);
-    this.#held.set(key, [...(this.#held.get(key) ?? []), event]);
+    this.#buffered.set(key, [...(this.#buffered.get(key) ?? []), event]);
     if (this.#executor.operations.get(key) !== undefined) this.#due.add(key);
     const path = compensatedSaga(key);
     if (path !== undefined && this.undone.has(path))
@@ -151,7 +151,7 @@ export class ForkMemory {
     if (call === undefined || this.#calls.get(call.scope.path) !== call) return;
     if (key.startsWith(call.scope.path) || operation.isInner || WORK_KINDS[work.type].isMarker)
       return;
-    if (work.type === "assign" || this.holds(key)) return;
+    if (work.type === "assign" || this.buffers(key)) return;
     if (call.stoppedBy === undefined) call.outside.push(operation);
     else this.#executor.operations.cancelOne(operation, call.stoppedBy);
   }
@@ -174,8 +174,8 @@ export class ForkMemory {
   creating(options: OperationOptions): OperationOptions {
     const { key, work } = options;
     // The function computes a plain first value of a variable again.
-    if (work.type === "assign" && work.requestId === undefined) this.#held.delete(key);
-    if (this.#held.has(key)) this.#due.add(key);
+    if (work.type === "assign" && work.requestId === undefined) this.#buffered.delete(key);
+    if (this.#buffered.has(key)) this.#due.add(key);
     if (work.type !== "step") return options;
     const { runId, consumedThrough } = this.#executor;
     const owner = this.#keyOwnerOf(key);
@@ -188,7 +188,7 @@ export class ForkMemory {
     return { ...options, work: { ...work, keyRunId: owner, mayHaveRun } };
   }
 
-  /** Removes and returns the oldest held outcome whose operation is pending; null if there is none. Blocks the run at a mismatch. */
+  /** Removes and returns the oldest buffered outcome whose operation is pending; null if there is none. Blocks the run at a mismatch. */
   take(): RunEvent | null {
     const mismatch = (this.#mismatch ??= this.check?.check() ?? null);
     if (mismatch !== null) {
@@ -202,22 +202,22 @@ export class ForkMemory {
     }
     let oldest: { readonly key: string; readonly event: RunEvent } | null = null;
     for (const key of this.#due) {
-      const event = this.#held.get(key)?.[0];
+      const event = this.#buffered.get(key)?.[0];
       if (event === undefined || this.#executor.operations.get(key) === undefined)
         this.#due.delete(key);
       else if (oldest === null || event.seq < oldest.event.seq) oldest = { key, event };
     }
     if (oldest === null) return null;
-    const rest = this.#held.get(oldest.key)?.slice(1) ?? [];
-    if (rest.length === 0) this.#held.delete(oldest.key);
-    else this.#held.set(oldest.key, rest);
+    const rest = this.#buffered.get(oldest.key)?.slice(1) ?? [];
+    if (rest.length === 0) this.#buffered.delete(oldest.key);
+    else this.#buffered.set(oldest.key, rest);
     if (this.check?.isUndecided(oldest.key) === true) this.#warn(oldest.key);
     return oldest.event;
   }
 
   /** Called when a saga compensates. It knows only the compensations of the steps that its function has reached. */
   undoing({ path }: Scope): void {
-    for (const [key, [event]] of this.#held) {
+    for (const [key, [event]] of this.#buffered) {
       const command = event?.command;
       if (command?.type !== "Checkpoint" || command.outcome.type !== "value") continue;
       if (!key.startsWith(path) || !key.includes("step:") || compensatedSaga(key) !== undefined)

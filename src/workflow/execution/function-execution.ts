@@ -239,7 +239,7 @@ export class FunctionExecution {
   }
 
   /** True if no further exclusive handler may start. */
-  holdsExclusive(isOfEndedScope = false): boolean {
+  defersExclusive(isOfEndedScope = false): boolean {
     const { failedHandler, handlers, lateCancel } = this.#causes;
     if (failedHandler !== null || handlers === "abandoned") return true;
     const { continuation: next } = this.#executor;

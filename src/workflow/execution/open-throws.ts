@@ -96,7 +96,7 @@ export class OpenThrows {
     let isElsewhere = false;
     for (const operation of !isLive && this.isUndecided ? [] : run.pendingOperations()) {
       const { key } = operation;
-      const isOwn = !key.startsWith("$") && !isUnadopted(operation) && !call.fork?.holds(key);
+      const isOwn = !key.startsWith("$") && !isUnadopted(operation) && !call.fork?.buffers(key);
       if (!isOwn || operations.isCreated(key)) continue;
       if (this.all.size > 0 || this.reopenFor(key)) return key;
       isElsewhere = true;

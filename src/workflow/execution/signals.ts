@@ -70,7 +70,7 @@ export interface SignalsOwner {
   /** True if the handlers of a scope get no more messages, although it has not ended. */
   isCutOff?(scope: Scope): boolean;
   /** True if no further exclusive handler may start, because the run fails or continues as new. */
-  holdsExclusive?(isOfEndedScope?: boolean): boolean;
+  defersExclusive?(isOfEndedScope?: boolean): boolean;
   /** Called when signals that were held back may go to their waits. */
   verdictConsumed?(): void;
   handlerStarted(): void;
@@ -358,7 +358,9 @@ export class Signals {
   }
 
   get #drains(): boolean {
-    return this.#owner.rules?.drainsEndedScopes === true && this.#owner.holdsExclusive?.() !== true;
+    return (
+      this.#owner.rules?.drainsEndedScopes === true && this.#owner.defersExclusive?.() !== true
+    );
   }
 
   /** Removes the handler of a mailbox if its scope is cut off. */
@@ -401,7 +403,7 @@ export class Signals {
     return this.#oldest((box) => {
       const handler = this.#handlerOf(box);
       if (handler?.isExclusive !== true) return handler !== null;
-      return !this.isLocked && this.#owner.holdsExclusive?.(box.keeper !== undefined) !== true;
+      return !this.isLocked && this.#owner.defersExclusive?.(box.keeper !== undefined) !== true;
     });
   }
 

@@ -262,7 +262,7 @@ export class StartQueues {
       const chosen = ofKeys.get(key) ?? 0;
       const ofKey = keyCapacity(view.countsOf(key), { limits, now, starts: view.startsOf(key) });
       if (ofKey.available <= chosen) {
-        waiting.hold(key);
+        waiting.defer(key);
         if (chosen > 0) usedUp.push(key);
         else if (ofKey.dueAt < Infinity) queue.dueKeys.add(ofKey.dueAt, key);
         continue;
@@ -465,7 +465,7 @@ interface NextStart {
  * The highest priority goes first. Within a priority, keys are served round-robin, so that a tenant with thousands of runs does not delay
  * the others. Within a key, the oldest run goes first. A request for the oldest run ignores priorities.
  *
- * A key without capacity is held: its runs are skipped until it is released. There may be a million runs, so each costs only an array
+ * A key without capacity is deferred: its runs are skipped until it is released. There may be a million runs, so each costs only an array
  * element. Runs that no longer wait are dropped when they reach the front.
  */
 export class WaitingRuns {
@@ -474,8 +474,8 @@ export class WaitingRuns {
   /** The highest priority first. */
   readonly #levels = new MinHeap<Level>();
   readonly #ages = new MinHeap<KeyQueue>();
-  /** The queues of held keys. */
-  readonly #held = new ChurnMap<string, KeyQueue[]>();
+  /** The queues of deferred keys. */
+  readonly #deferred = new ChurnMap<string, KeyQueue[]>();
 
   /** `waits` returns false for a run that has started, has ended, or now waits for something else. */
   constructor(waits: (run: ActiveRun) => boolean) {
@@ -489,9 +489,9 @@ export class WaitingRuns {
   ): void {
     const keyQueue = this.#keyQueueOf(key, priority);
     keyQueue.add(run);
-    const held = this.#held.get(key);
-    if (held === undefined) this.#enter(keyQueue);
-    else if (!held.includes(keyQueue)) held.push(keyQueue);
+    const deferred = this.#deferred.get(key);
+    if (deferred === undefined) this.#enter(keyQueue);
+    else if (!deferred.includes(keyQueue)) deferred.push(keyQueue);
   }
 
   /** Returns the next run in order, or the oldest, without removing it; undefined if there is none. */
@@ -514,21 +514,21 @@ export class WaitingRuns {
   }
 
   /** Skips the runs of a key that has no capacity. */
-  hold(key: string): void {
-    if (!this.#held.has(key)) this.#held.set(key, []);
+  defer(key: string): void {
+    if (!this.#deferred.has(key)) this.#deferred.set(key, []);
   }
 
   /** Stops skipping the runs of a key. */
   release(key: string): void {
-    const keyQueues = this.#held.get(key);
+    const keyQueues = this.#deferred.get(key);
     if (keyQueues === undefined) return;
-    this.#held.delete(key);
+    this.#deferred.delete(key);
     for (const keyQueue of keyQueues) this.#enter(keyQueue);
   }
 
   /** Releases all keys. */
   releaseAll(): void {
-    for (const key of this.#held.keys()) this.release(key);
+    for (const key of this.#deferred.keys()) this.release(key);
   }
 
   #keyQueueOf(key: string, priority: number): KeyQueue {
@@ -592,20 +592,20 @@ export class WaitingRuns {
 
   /**
    * Returns true if the first run of the key's queue can start. Drops runs that no longer wait, and sets the queue aside if its key is
-   * held.
+   * deferred.
    */
   #isReady(keyQueue: KeyQueue): boolean {
     const { key } = keyQueue;
     while (keyQueue.first !== undefined && !this.#waits(keyQueue.first)) keyQueue.take();
-    const held = this.#held.get(key);
-    if (held === undefined) return keyQueue.first !== undefined;
-    if (!held.includes(keyQueue)) held.push(keyQueue);
+    const deferred = this.#deferred.get(key);
+    if (deferred === undefined) return keyQueue.first !== undefined;
+    if (!deferred.includes(keyQueue)) deferred.push(keyQueue);
     return false;
   }
 
   #maybeForget(keyQueue: KeyQueue): void {
     const { key, level, first, isInTurn, isInAges } = keyQueue;
-    if (first !== undefined || isInTurn || isInAges || this.#held.has(key)) return;
+    if (first !== undefined || isInTurn || isInAges || this.#deferred.has(key)) return;
     if (level.byKey.get(key) === keyQueue) level.byKey.delete(key);
     this.#maybeForgetLevel(level);
   }

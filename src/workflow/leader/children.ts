@@ -57,7 +57,7 @@ export class ChildAdoptions {
     const started = this.#started.get(slot) ?? new Set();
     this.#started.set(slot, started);
     const reached = [...slot.run.pendingOperations()].filter(
-      (one) => isUnadopted(one) && executor.call.fork?.holds(one.key) !== true,
+      (one) => isUnadopted(one) && executor.call.fork?.buffers(one.key) !== true,
     );
     for (const { key } of reached) {
       if (!started.has(key)) void this.#adopt(slot, executor, key);

@@ -83,7 +83,7 @@ export function isInOldBranch({ run, executor, progress }: RunSlot, marker: stri
     if (seq <= progress.maybeDispatchedThrough && seq !== run.suspendedThrough) return true;
   }
   for (const { key } of run.pendingOperations()) {
-    if (call.fork?.holds(key) === true) continue;
+    if (call.fork?.buffers(key) === true) continue;
     // The run's own timers have keys that no operation can have.
     if (!key.startsWith("$") && !operations.isCreated(key)) return true;
   }

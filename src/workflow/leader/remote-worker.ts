@@ -216,12 +216,12 @@ export class RemoteWorker implements StepWorker {
     // Read the clock before the lease: the process may be paused in between.
     const sentAt = scheduler.now();
     const leaseLeftMs = Math.min(this.#options.leaseLeftMs(), LEASE_MS_MAX);
-    const heldMs = sentAt - this.#leaseToken.cameAt;
-    const isFresh = heldMs <= LEASE_TOKEN_MS;
+    const tokenAgeMs = sentAt - this.#leaseToken.cameAt;
+    const isFresh = tokenAgeMs <= LEASE_TOKEN_MS;
     // No step may start without a lease. The request is retried shortly.
     if (isFresh && leaseLeftMs <= 0) return false;
     const attempts = isFresh ? this.#take() : [];
-    const payload = this.#encode(attempts, isFresh ? heldMs + leaseLeftMs : 0);
+    const payload = this.#encode(attempts, isFresh ? tokenAgeMs + leaseLeftMs : 0);
     const isNew = attempts.filter(({ isMaybeThere }) => !isMaybeThere);
     const mayStartUntil = sentAt + leaseLeftMs;
     for (const attempt of attempts) {

@@ -291,14 +291,14 @@ class NextStarts {
     const first = readStart(this.#options.state, run);
     const attributes = executor === null ? first.attributes : executor.call.attributes.initial;
     const { runTimeoutMs, memo, retentionMs, parent, scheduledTime, formerPlace } = first;
-    const held = run.pending(QUEUE_SLOT_KEY)?.place;
-    const place = held ?? formerPlace;
+    const taken = run.pending(QUEUE_SLOT_KEY)?.place;
+    const place = taken ?? formerPlace;
     const definition = registry.get(workflowName, workflowVersion);
     // An older member would pass the slot on to a run that waits.
     const mayMove =
       workflowVersion !== run.workflowVersion && knownLevel >= LEVELS.queueOfNextVersion;
     const queue = mayMove ? definition?.queue?.name : undefined;
-    const waits = queue !== undefined && queue !== held?.queue;
+    const waits = queue !== undefined && queue !== taken?.queue;
     const nextId = idAfter(runId);
     const start = (input: Uint8Array): RunStart => {
       const actualBytes = input.length + (attributes?.length ?? 0) + (memo?.length ?? 0);

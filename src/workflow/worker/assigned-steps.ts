@@ -78,7 +78,7 @@ export class AssignedSteps {
   readonly #leaseTokens: LeaseTokens;
   readonly #attempts = new AttemptTable();
   /** Attempts whose end is reported when all members support its value. */
-  readonly #withheld = new WeakSet<AssignedAttempt>();
+  readonly #unreported = new WeakSet<AssignedAttempt>();
   #reporter: StepReporter | null = null;
   /** The leader that sent the latest request; null before the first. */
   #asking: AskingLeader | null = null;
@@ -364,7 +364,7 @@ export class AssignedSteps {
     };
     // Its leader is deposed. If the log records this worker, the next leader requests the result.
     if (attempt.leader.term < this.#term) onAcknowledged();
-    else if (this.#isTooNew(what)) this.#withheld.add(attempt);
+    else if (this.#isTooNew(what)) this.#unreported.add(attempt);
     else this.#report(attempt.leader, attempt.assignment, { what, tookMs, onAcknowledged });
   };
 
@@ -425,7 +425,7 @@ export class AssignedSteps {
       const before = scheduler.now() - REMEMBERED_MS;
       for (const attempt of this.#attempts) {
         if (attempt.obsoleteSince < before) this.#attempts.forget(attempt);
-        else if (this.#withheld.delete(attempt)) attempt.resend();
+        else if (this.#unreported.delete(attempt)) attempt.resend();
         else attempt.maybeLongRunning();
       }
       if (this.#attempts.size > 0) this.#scheduleCheck();

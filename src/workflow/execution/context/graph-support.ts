@@ -1,5 +1,5 @@
 /**
- * GraphSupport gives the interpreter of a graph what the context does not show: this node's settings and listeners, the holding of steps, and
+ * GraphSupport gives the interpreter of a graph what the context does not show: this node's settings and listeners, the deferring of steps, and
  * the clean-up of sagas. Under replay rules 2 a graph is a saga whose scope is the whole run.
  *
  * Invariants: nothing that is local to this node decides which operations a graph creates. No event is emitted twice in one process,
@@ -63,7 +63,7 @@ export class GraphSupport {
   /** Set while the state may not reflect the graph's dead letters. Followers set it too, because they may become the leader. */
   readDeadLetters: (() => DeadLettersNote | null) | null = null;
   /** The steps that `defer` keeps from starting. */
-  readonly #held = new Set<Operation>();
+  readonly #deferred = new Set<Operation>();
   readonly #calls: ScopeOperations;
   /** Null under replay rules 0 and 1. */
   readonly #cleanUp: SagaCleanUp | null;
@@ -153,7 +153,7 @@ export class GraphSupport {
     return this.retriedKeys?.openChildren(head, choice, this.#executor)?.run(scope) ?? scope();
   }
 
-  /** True while the function consumes the events that a pause has held. */
+  /** True while the function consumes the events that a pause has deferred. */
   get isInPause(): boolean {
     return this.#executor.pause.isInPause;
   }
@@ -238,7 +238,7 @@ export class GraphSupport {
       if (graph.hasInherited) await this.#cancelInherited();
       for (const [name, ...step] of graph.compensations()) saga.add(this.#calls, name, step);
     };
-    this.checkHeld();
+    this.checkDeferred();
     try {
       await saga.undo(this.#calls, graph.cause, { ...graph, left });
     } catch (error) {
@@ -309,7 +309,7 @@ export class GraphSupport {
    * Keeps this node from starting the step that was created last, until `optionsOf` returns its options. The step has no task meanwhile,
    * so it takes no capacity. Only the leader and a worker that is offered the step call `optionsOf`.
    */
-  hold(
+  defer(
     optionsOf: () => StepOptions | null,
     role?: { readonly isGate: true; readonly fn: StepFn<unknown> },
   ): void {
@@ -318,7 +318,7 @@ export class GraphSupport {
     if (operation?.work.type !== "step") return;
     const { fn, keyRunId, keyOf } = operation.work;
     operation.work = { ...operation.work, ...role };
-    this.#held.add(operation);
+    this.#deferred.add(operation);
     operation.waitsForGraph = () => {
       // A stopped step does not run, and its task records that.
       if (operation.stoppedBy !== null) return false;
@@ -330,13 +330,13 @@ export class GraphSupport {
     };
   }
 
-  /** Has the leader check the held steps again. Bound, so that it is one listener however often it is added. */
-  readonly checkHeld = (): void => {
-    if (this.#held.size === 0) return;
-    for (const operation of this.#held) {
-      if (operation.isSettled || operation.waitsForGraph === null) this.#held.delete(operation);
+  /** Has the leader check the deferred steps again. Bound, so that it is one listener however often it is added. */
+  readonly checkDeferred = (): void => {
+    if (this.#deferred.size === 0) return;
+    for (const operation of this.#deferred) {
+      if (operation.isSettled || operation.waitsForGraph === null) this.#deferred.delete(operation);
     }
-    this.#executor.offerAgain(this.#held);
+    this.#executor.offerAgain(this.#deferred);
   };
 
   /** Counts an event, and returns true if it is new and has a listener. Must be called for every event. */

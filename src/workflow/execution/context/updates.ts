@@ -254,10 +254,10 @@ export function validateUpdate(
   const validate = isBehind ? undefined : handler?.validate;
   if (validate !== undefined) {
     try {
-      // The validator cannot see the effect of a held update, so it could accept two that conflict.
+      // The validator cannot see the effect of a deferred update, so it could accept two that conflict.
       const { pause, events } = executor;
       if (pause.defersEvents && events.find(({ command }) => command.type === "Update"))
-        throw new Error(HELD);
+        throw new Error(BEHIND_UPDATE);
       callValidator(executor, validate, { name, input });
     } catch (cause) {
       throw new UpdateRefusedError({ workflowId, updateName: name, cause });
@@ -272,7 +272,7 @@ export function validateUpdate(
 
 const VERDICT = "the answer of a validator";
 
-const HELD =
+const BEHIND_UPDATE =
   "the run is paused, and this update cannot be validated until an earlier pending update has been handled";
 
 function inputOf(name: string): string {
