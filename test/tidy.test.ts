@@ -230,6 +230,22 @@ describe("sizes", () => {
     expect(long).toEqual([]);
   });
 
+  test.each([
+    { path: "src/workflow/execution/executor.ts", name: "RunExecutor", max: 40 },
+    { path: "src/workflow/calls/calls.ts", name: "GroupCalls", max: 30 },
+  ])("$name has at most $max public members, and no writable field", ({ path, name, max }) => {
+    const classes = parse(path).statements.filter(ts.isClassDeclaration);
+    const all = classes.find((one) => one.name?.text === name)?.members ?? [];
+    const members = all.filter((one) => one.name && !ts.isPrivateIdentifier(one.name));
+    const isWritable = (one: ts.ClassElement): boolean =>
+      ts.isSetAccessor(one) ||
+      (ts.isPropertyDeclaration(one) &&
+        !(ts.getCombinedModifierFlags(one) & ts.ModifierFlags.Readonly));
+    expect(members.length).toBeGreaterThan(0);
+    expect(members.length).toBeLessThanOrEqual(max);
+    expect(members.filter(isWritable).map((one) => one.getText())).toEqual([]);
+  });
+
   test(`functions have at most ${FUNCTION_LINES_MAX} lines and ${PARAMETERS_MAX} parameters`, () => {
     const wrong = findings(sources, (file) => {
       const found: string[] = [];

@@ -2,6 +2,7 @@
  * Records histories as text, and replays them against a workflow definition as a node does when it recovers a run. This shows before a
  * deployment whether new code takes a different path. No step is run, and nothing is written.
  */
+
 import { type AnyWorkflow, definitionDetails, describeDefinition } from "../api/definition.ts";
 import type { HistoryEvent } from "../api/description.ts";
 import { originalOf } from "../api/history-view.ts";
@@ -22,6 +23,7 @@ import { asActive, ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
 import type { ExecutorSettings } from "../workflow/execution/executor-owner.ts";
 import type { RegisteredWorkflow } from "../workflow/execution/registry.ts";
+import { isRunEnding } from "../workflow/execution/run-ending.ts";
 import { noGuard } from "../workflow/execution/run-guard.ts";
 import { StepOptionsReader } from "../workflow/execution/step-options.ts";
 import type { DeterminismMismatch } from "../workflow/execution/verification.ts";
@@ -146,17 +148,7 @@ function runOf(events: readonly RunEvent[], runNumber: number): ActiveRun {
 }
 
 function isEnd({ command }: RunEvent): boolean {
-  switch (command.type) {
-    case "RunComplete":
-    case "RunFail":
-    case "RunContinueAsNew":
-    case "Terminate":
-      return true;
-    case "TimerFired":
-      return command.key === TIMEOUT_KEY;
-    default:
-      return false;
-  }
+  return isRunEnding(command) || (command.type === "TimerFired" && command.key === TIMEOUT_KEY);
 }
 
 /**

@@ -150,7 +150,7 @@ export class Delivery {
   /** Delivers the head of the queue and returns null. If the function has not created its operation, leaves it queued and returns its key. */
   deliver(event: RunEvent): string | null {
     const { command } = event;
-    const { events, operations, pause } = this.#executor;
+    const { events, pause } = this.#executor;
     switch (command.type) {
       case "RunStart":
         events.take();
@@ -171,10 +171,7 @@ export class Delivery {
         this.#sent(event, command);
         return null;
       case "Admit":
-        events.take();
-        // The pending operations of a fork count as called at its admission, because no leader has started them while it was queued.
-        for (const operation of operations.pending()) operation.admitted(events.now, event.seq);
-        this.#start(null);
+        this.#admitted();
         return null;
       case "RunComplete":
       case "RunFail":
@@ -189,11 +186,7 @@ export class Delivery {
         pause.paused();
         return null;
       case "Resume":
-        events.take();
-        pause.resumed();
-        if (command.stepKey !== undefined)
-          operations.get(command.stepKey)?.resetAttempts(events.now);
-        else for (const operation of operations.pending()) operation.resetAttempts(events.now);
+        this.#resumed(command.stepKey);
         return null;
       case "StepAttemptStarted":
       case "StepPlaced":
@@ -234,6 +227,22 @@ export class Delivery {
     } catch (error) {
       this.#executor.block(error);
     }
+  }
+
+  #admitted(): void {
+    const { events, operations } = this.#executor;
+    const { seq } = events.take();
+    // The pending operations of a fork count as called at its admission, because no leader has started them while it was queued.
+    for (const operation of operations.pending()) operation.admitted(events.now, seq);
+    this.#start(null);
+  }
+
+  #resumed(stepKey: string | undefined): void {
+    const { events, operations, pause } = this.#executor;
+    events.take();
+    pause.resumed();
+    if (stepKey !== undefined) operations.get(stepKey)?.resetAttempts(events.now);
+    else for (const operation of operations.pending()) operation.resetAttempts(events.now);
   }
 
   #keyed(event: RunEvent, command: KeyedCommand): string | null {

@@ -176,11 +176,6 @@ export class RunExecutor implements TurnTaker {
     return this.#state === "ready" && (this.#evaluated !== null || this.#kept !== null);
   }
 
-  /** Pending operations, in order of creation. */
-  pending(): Iterable<Operation> {
-    return this.operations.pending();
-  }
-
   /** Queues the next history event. The caller must not change its bytes afterwards. */
   append(event: RunEvent): void {
     if (isHalted(this.#state)) return;
@@ -261,8 +256,8 @@ export class RunExecutor implements TurnTaker {
     if (this.#conditions !== null) this.settings.callGuard?.start(this);
     this.#evaluated = isAsking ? null : (this.#conditions?.evaluate() ?? null);
     this.settings.callGuard?.stop(this);
-    if (this.#evaluated === null && !isHalted(this.#state))
-      this.#kept = this.call.fork?.take() ?? null;
+    if (this.#evaluated === null && this.call.fork !== null && !isHalted(this.#state))
+      this.#kept = this.call.fork.take();
     // A predicate may have caused its own run to be dropped, or a fork may be blocked.
     if (isHalted(this.#state)) return;
     if (this.#evaluated !== null || this.#kept !== null) {

@@ -56,12 +56,22 @@ export interface RunMetadata {
   readonly startsNoHandler: boolean;
 }
 
-/** The function of one run on this node. */
+/** The function of one run on this node. Other files see it as `Readonly`, so only its methods write its fields. */
 export class FunctionExecution {
   /** Set when the function is called; undefined if the run has nothing to pass on. */
   metadata: RunMetadata | undefined = undefined;
   /** The value that the function was called with. */
   input: unknown = undefined;
+  /** The rules by which the history is replayed. */
+  rules: ReplayRules = rulesOf(0);
+  /** The parent run; null if this run is not a child. */
+  parent: ParentRef | null = null;
+  /** Time for which a schedule started the run, in ms since 1970; null if no schedule did. */
+  scheduledTime: number | null = null;
+  /** Bytes of the run's attributes and memo. */
+  storedBytes = 0;
+  /** History limits of the run, the same on all nodes. */
+  historyLimits: HistoryLimits = NO_LIMITS;
   /** Null unless the run is a fork that inherits outcomes or attempts from the run before it. */
   fork: ForkMemory | null = null;
   /** Null unless the function is the interpreter of a graph. */
@@ -72,11 +82,6 @@ export class FunctionExecution {
   readonly fn: AnyWorkflowFn;
   #attributes: RunAttributes | null = null;
   #state: RunState = NOT_STARTED;
-  #historyLimits: HistoryLimits = NO_LIMITS;
-  #rules = rulesOf(0);
-  #storedBytes = 0;
-  #parent: ParentRef | null = null;
-  #scheduledTime: number | null = null;
   #earlierRandom: readonly EarlierSeed[] = NO_SEEDS;
   #keepsIds = false;
 
@@ -109,26 +114,6 @@ export class FunctionExecution {
     return this.#causes.handlers !== "awaited";
   }
 
-  /** The rules by which the history is replayed. */
-  get rules(): ReplayRules {
-    return this.#rules;
-  }
-
-  /** The parent run; null if this run is not a child. */
-  get parent(): ParentRef | null {
-    return this.#parent;
-  }
-
-  /** Time for which a schedule started the run, in ms since 1970; null if no schedule did. */
-  get scheduledTime(): number | null {
-    return this.#scheduledTime;
-  }
-
-  /** Bytes of the run's attributes and memo. */
-  get storedBytes(): number {
-    return this.#storedBytes;
-  }
-
   /** While a fork replays copied events, the id of the run that seeds its random numbers; otherwise null. */
   get earlierRandom(): Uint8Array | null {
     if (this.#earlierRandom.length === 0) return null;
@@ -139,11 +124,6 @@ export class FunctionExecution {
   /** Id of the run that made an event, if this run is a fork that took it over and keeps its ids; otherwise null. */
   copiedFrom({ runId }: RunRef): Uint8Array | null {
     return this.#keepsIds && Buffer.compare(runId, this.#executor.runId) !== 0 ? runId : null;
-  }
-
-  /** History limits of the run, the same on all nodes. */
-  get historyLimits(): HistoryLimits {
-    return this.#historyLimits;
   }
 
   /** How the run ends; null while it is running. */
@@ -163,11 +143,11 @@ export class FunctionExecution {
     }
     this.#state = { type: "notCalled", causes: null, start };
     const { historyEventsMax = 0, historyBytesMax = 0 } = start;
-    this.#historyLimits = { historyEventsMax, historyBytesMax };
-    this.#rules = rulesOf(start.rules);
-    this.#parent = start.parent ?? null;
+    this.historyLimits = { historyEventsMax, historyBytesMax };
+    this.rules = rulesOf(start.rules);
+    this.parent = start.parent ?? null;
     this.#noteAttributes(start);
-    this.#scheduledTime = start.scheduledTime ?? null;
+    this.scheduledTime = start.scheduledTime ?? null;
     this.#earlierRandom = start.forkedFrom?.dice ?? NO_SEEDS;
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
     if (start.forkedFrom?.inherited !== undefined)
@@ -176,7 +156,7 @@ export class FunctionExecution {
   }
 
   #noteAttributes(start: RunStart): void {
-    this.#storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
+    this.storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
     this.#attributes = null;
     if (start.attributes !== undefined || start.searchable !== undefined)
       this.attributes.started(start);
@@ -220,7 +200,7 @@ export class FunctionExecution {
   cancelled(error: CancelledError, place: EventPosition): void {
     const { continuation, operations } = this.#executor;
     if (continuation.deferredCancel(place)) {
-      if (this.#rules.reachesLastHandlers) this.#record({ lateCancel: error });
+      if (this.rules.reachesLastHandlers) this.#record({ lateCancel: error });
       this.#cancelHandlers();
       return;
     }
@@ -232,7 +212,7 @@ export class FunctionExecution {
   /** True if a scope is cancelled although its run is not. Its handlers then get no more messages. */
   isCutOff({ cancelledBy }: Scope): boolean {
     return (
-      this.#rules.cutsOffCancelledScopes &&
+      this.rules.cutsOffCancelledScopes &&
       cancelledBy !== null &&
       cancelledBy !== this.#executor.operations.root.cancelledBy
     );
@@ -289,7 +269,7 @@ export class FunctionExecution {
       this.#record({ cancelledHandler: causes.cancelledHandler ?? ending });
     } else if (scope.cancelledBy === null || !isCancellation(error)) {
       this.useThrows().open(error);
-      if (!this.#rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
+      if (!this.rules.waitsForCleanUp) this.#state = { type: "ended", causes, ending };
       else this.#record({ failedHandler: causes.failedHandler ?? ending });
     }
     this.#advance();
@@ -314,7 +294,7 @@ export class FunctionExecution {
   #functionEnded(end: FunctionEnd): void {
     if (!this.#executor.isActing()) return;
     // An error is encoded as it was thrown. A result is encoded later, because handlers may still add to it.
-    const isEncodedNow = end.type === "threw" || !this.#rules.encodesResultLast;
+    const isEncodedNow = end.type === "threw" || !this.rules.encodesResultLast;
     const isContinuing = this.#executor.continuation.next !== null;
     const encodedEnd = isEncodedNow && !isContinuing ? this.#encode(end) : null;
     const causes = { ...this.#causes, end, encodedEnd };
@@ -363,9 +343,9 @@ export class FunctionExecution {
     const { operations, continuation } = this.#executor;
     const { cleanUp, root } = operations;
     const { failedHandler, lateCancel } = this.#causes;
-    if (!this.#rules.waitsForCleanUp) return false;
+    if (!this.rules.waitsForCleanUp) return false;
     if (continuation.next !== null && (failedHandler ?? lateCancel) === null)
-      return this.#rules.undoesSagasOnContinue && (cleanUp?.openSagas?.size ?? 0) > 0;
+      return this.rules.undoesSagasOnContinue && (cleanUp?.openSagas?.size ?? 0) > 0;
     return !operations.isEmpty || cleanUp !== null || root.cancelledBy !== null;
   }
 
@@ -399,7 +379,7 @@ export class FunctionExecution {
     const { run, runId, consumedThrough, settings, continuation } = this.#executor;
     const isCancelled = continuation.consumedCancel !== null;
     const limitBytes = settings.payloadBytesMax;
-    const { recordsCalls, keepsRetriedWork } = this.#rules;
+    const { recordsCalls, keepsRetriedWork } = this.rules;
     const tellsParent = keepsRetriedWork && this.#executor.run.is("hasParent");
     return {
       workflowId: run.workflowId,
