@@ -4,7 +4,7 @@ import { type Mutant, mutant } from "./mutant.ts";
 export const ENTITY_MUTANTS: readonly Mutant[] = [
   mutant("entities: cancel set aside", "a handler pays after its continuing run was cancelled", {
     file: "src/workflow/execution/function-execution.ts",
-    original: "if (this.#rules.reachesLastHandlers) this.#record({ lateCancel: error });",
+    original: "if (this.rules.reachesLastHandlers) this.#record({ lateCancel: error });",
     replacement: "",
   }),
   mutant("entities: query behind a signal", "a continuing run answers with the old value", {

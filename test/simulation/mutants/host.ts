@@ -104,10 +104,15 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     },
   ),
   hostPatch("host: queue popped twice", "a head takes the one behind it along", {
-    file: "src/workflow/execution/executor.ts",
-    original: "    this.#queue.take();\n",
-    replacement: `    this.#queue.take();
-    if (this.#queue.length > 1) this.#queue.take();
+    file: "src/workflow/execution/checkpoint-queue.ts",
+    original: "  take(advancesTime = true): RunEvent {\n",
+    replacement: `  take(advancesTime = true): RunEvent {
+    const event = this.#takeOne(advancesTime);
+    if (this.length > 1) this.#takeOne(false);
+    return event;
+  }
+
+  #takeOne(advancesTime: boolean): RunEvent {
 `,
   }),
   hostPatch("host: state batch split", "state and applied index are two writes", {
@@ -128,11 +133,10 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   host("host: stale term accepted", "a deposed leader's step settles in a later term of it", [
     {
       file: "src/workflow/leader/dispatcher.ts",
-      original: `    for (const slot of slots) this.#abandonAll(slot, reason);
-    this.workers.end();`,
-      replacement: `    void slots;
-    void reason;
-    this.workers.end();`,
+      original: `      this.#abandonAll(slot, reason);
+      slot.termEnded();`,
+      replacement: `      void reason;
+      slot.termEnded();`,
     },
     {
       file: "src/workflow/leader/dispatcher.ts",

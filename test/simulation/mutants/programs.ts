@@ -9,8 +9,8 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   }),
   mutant("programs: ends before its clean-up", "a run ends while a saga is being undone", {
     file: "src/workflow/execution/function-execution.ts",
-    original: "if (!this.#rules.waitsForCleanUp) return false;",
-    replacement: "if (this.#rules.waitsForCleanUp) return false;",
+    original: "if (!this.rules.waitsForCleanUp) return false;",
+    replacement: "if (this.rules.waitsForCleanUp) return false;",
   }),
   mutant("programs: fork keeps what was undone", "a fork ships an order that was refunded", {
     file: "src/workflow/calls/fork-undo.ts",
@@ -28,7 +28,7 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
     replacement: "if (decided === null) return false;",
   }),
   mutant("programs: lost race takes a signal", "a wait consumes a signal that nobody gets", {
-    file: "src/workflow/execution/executor.ts",
+    file: "src/workflow/execution/context/scope-operations.ts",
     original: "return isTracked ? trackListeners(promise, true) : promise;",
     replacement: "return promise;",
   }),

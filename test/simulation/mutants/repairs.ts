@@ -106,8 +106,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
   ),
   mutant("sagas: left open by continueAsNew", "a charge stands without its booking", {
     file: "src/workflow/execution/function-execution.ts",
-    original: "(openSagas?.size ?? 0) > 0;",
-    replacement: "(openSagas?.size ?? 0) < 0;",
+    original: "(cleanUp?.openSagas?.size ?? 0) > 0;",
+    replacement: "(cleanUp?.openSagas?.size ?? 0) < 0;",
     test: {
       file: "test/scenarios/continued-sagas",
       name: "continueAsNew undoes an open saga first (its refund fails: $refundFails)",
