@@ -26,6 +26,7 @@ describe("TurnQueue", () => {
     const log: string[] = [];
     const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
     const taker = (name: string): TurnTaker => ({
+      run: { workflowId: name, runNumber: 1 },
       turn: () => {
         log.push(`${name} turn`);
         expect(turns.current).not.toBeNull();
@@ -47,6 +48,7 @@ describe("TurnQueue", () => {
     };
     const isOver = new Promise<void>((resolve) => {
       turns.enqueue({
+        run: { workflowId: "a", runNumber: 1 },
         turn: () => {
           // Due timers are called after the immediates.
           setTimeout(() => {
@@ -72,6 +74,7 @@ describe("TurnQueue", () => {
     const taker = (name: string, rounds: number): TurnTaker => {
       let left = rounds;
       const self: TurnTaker = {
+        run: { workflowId: name, runNumber: 1 },
         turn: () => {
           scheduler.time += 2;
           log.push(name);
@@ -99,7 +102,8 @@ describe("TurnQueue", () => {
       const order: number[] = [];
       for (let runNumber = 0; runNumber < count; runNumber += 1) {
         const turn = (): void => void (scheduler.time += 0.05);
-        turns.enqueue({ turn, drained: () => order.push(runNumber) });
+        const run = { workflowId: "r", runNumber };
+        turns.enqueue({ run, turn, drained: () => order.push(runNumber) });
       }
       while (scheduler.iterate());
       expect(order).toEqual(Array.from({ length: count }, (_, at) => at));
@@ -118,13 +122,15 @@ describe("TurnQueue", () => {
       onError: (e) => errors.push(e),
     });
     const drained: string[] = [];
+    const run = { workflowId: "r", runNumber: 1 };
     turns.enqueue({
+      run,
       turn: () => {
         throw new Error("broken");
       },
       drained: () => drained.push("a"),
     });
-    turns.enqueue({ turn: () => drained.push("b"), drained: () => {} });
+    turns.enqueue({ run, turn: () => drained.push("b"), drained: () => {} });
     while (scheduler.iterate());
     expect(errors).toHaveLength(1);
     expect(drained).not.toContain("b");

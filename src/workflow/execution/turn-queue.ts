@@ -6,6 +6,7 @@
  * run. These tasks are scheduled back to back, so nothing else runs between them. Each event loop iteration spends up to `turnBudgetMs` on
  * turns; the rest wait for the next one, in order, so that ticks, frames and flushes can run.
  */
+import type { RunName } from "../../model/state/state-keys.ts";
 import { atRoot } from "../../util/async-context.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "./group-times.ts";
@@ -13,6 +14,7 @@ import type { RunGuard } from "./run-guard.ts";
 
 /** Something that takes turns: the executor of a run. */
 export interface TurnTaker {
+  readonly run: RunName;
   /** Tells the guard that the turn starts, and delivers one event. */
   turn(guard: RunGuard): void;
   /** All microtasks of the turn have run. */

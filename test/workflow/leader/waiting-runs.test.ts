@@ -54,18 +54,18 @@ describe("a queue of starts", () => {
     expect(bench.take()).toBe("a b c");
   });
 
-  test("skips a held key until it is released", () => {
+  test("skips a deferred key until it is released", () => {
     const bench = new Bench();
     for (const id of ["a1", "a2"]) bench.add(id, "a");
     bench.add("b", "b");
     bench.add("high", "a", 1);
-    bench.line.hold("a");
+    bench.line.defer("a");
     bench.add("a3", "a");
     expect(bench.line.next(true)?.run.workflowId).toBe("b");
     expect(bench.take()).toBe("b");
     bench.line.release("a");
     expect(bench.take(2)).toBe("high a1 a2 a3");
-    bench.line.hold("a");
+    bench.line.defer("a");
     bench.add("a4", "a");
     bench.line.releaseAll();
     expect(bench.take()).toBe("a4");
