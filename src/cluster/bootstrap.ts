@@ -4,10 +4,12 @@
  * `bootstrapExpect`, votes take the place of the list. A node with `join` addresses never bootstraps: its list only defines which other
  * nodes are admitted.
  *
+ * A wiped node returns as a new replica, unless it lists only itself: it then has no node to ask, and forms a new cluster.
+ *
  * Invariants: a cluster is bootstrapped from a list only when every listed node was seen empty, so a wiped node never starts a second
- * cluster beside a live one. A node's identity and group are written before its replica sends anything. After a crash between the two
- * writes, the next start completes the work: a node with an identity and no group bootstraps only if no other node has its cluster id,
- * because only the group admits other nodes.
+ * cluster beside a live node that it lists. A node's identity and group are written before its replica sends anything. After a crash
+ * between the two writes, the next start completes the work: a node with an identity and no group bootstraps only if no other node has
+ * its cluster id, because only the group admits other nodes.
  */
 import { JoinRefusedError } from "../errors/index.ts";
 import { STORAGE_FORMAT_VERSION } from "../storage/journal/records.ts";

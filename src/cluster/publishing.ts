@@ -1,6 +1,6 @@
 /**
- * Publishing: each member reports its workflows, labels, `votersMax` and command level whenever the replicated state differs from them. The
- * leader writes the report to the log, so that every node, including a future leader, knows it.
+ * Publishing: each member reports its workflows with their retention, its labels, `votersMax` and command level whenever the replicated
+ * state differs from them. The leader writes the report to the log, so that every node, including a future leader, knows it.
  */
 
 import { LEVELS } from "../model/base/levels.ts";

@@ -182,7 +182,7 @@ export class NodeCore {
     this.dataDir = options.dataDir;
     this.events = options.events ?? new EventHub<RuntimeEvents>(EVENT_NAMES, logger);
     // The caller cannot subscribe to a new hub until the node is open, so buffer events until then.
-    if (options.events === undefined) this.events.hold();
+    if (options.events === undefined) this.events.buffer();
     this.logger = logger;
     this.commands = commands;
     this.#host = host;

@@ -373,7 +373,7 @@ export class EventHub<E extends object> implements EventSource<E> {
   }
 
   /** Buffers events until {@link release}, because listeners cannot subscribe yet. */
-  hold(): void {
+  buffer(): void {
     this.#buffered ??= [];
   }
 

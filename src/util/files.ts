@@ -10,9 +10,9 @@ import { promisify } from "node:util";
 import { systemScheduler } from "./scheduler.ts";
 
 /** Windows answers with these codes while another program, such as a virus scanner, has the file open. */
-const HELD_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
+const IN_USE_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
 /** Delays before each retry of an operation on a file in use, in ms: 5 s in all. */
-const HELD_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
+const IN_USE_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
 
 /** Rejects unless the path exists and has the permissions. */
 export const access: typeof fs.access.__promisify__ = promised("access");
@@ -29,9 +29,9 @@ export const realpath: (path: string) => Promise<string> = promisify(
   (fs.realpath as Partial<typeof fs.realpath>).native ?? fs.realpath,
 );
 /** Renames a file or directory. On Windows, retries while it is in use. */
-export const rename: typeof fs.rename.__promisify__ = whileHeld(promised("rename"));
+export const rename: typeof fs.rename.__promisify__ = whileInUse(promised("rename"));
 /** Removes a file or directory. On Windows, retries while it is in use. */
-export const rm: typeof fs.rm.__promisify__ = whileHeld(promised("rm"));
+export const rm: typeof fs.rm.__promisify__ = whileInUse(promised("rm"));
 /** Returns the metadata of a path. */
 export const stat: typeof fs.stat.__promisify__ = promised("stat");
 /** Creates a symbolic link. */
@@ -78,8 +78,8 @@ export class OpenFile {
 }
 
 /** Calls a blocking rename or removal. On Windows, retries while the file is in use. */
-export function whileHeldSync(change: () => void): void {
-  for (const delayMs of HELD_DELAYS_MS) {
+export function whileInUseSync(change: () => void): void {
+  for (const delayMs of IN_USE_DELAYS_MS) {
     try {
       return change();
     } catch (error) {
@@ -90,9 +90,9 @@ export function whileHeldSync(change: () => void): void {
   change();
 }
 
-function whileHeld(change: (...args: unknown[]) => Promise<void>): typeof change {
+function whileInUse(change: (...args: unknown[]) => Promise<void>): typeof change {
   return async (...args) => {
-    for (const delayMs of HELD_DELAYS_MS) {
+    for (const delayMs of IN_USE_DELAYS_MS) {
       try {
         return await change(...args);
       } catch (error) {
@@ -105,7 +105,9 @@ function whileHeld(change: (...args: unknown[]) => Promise<void>): typeof change
 }
 
 function isInUse(error: unknown): boolean {
-  return process.platform === "win32" && HELD_CODES.includes((error as NodeJS.ErrnoException).code);
+  return (
+    process.platform === "win32" && IN_USE_CODES.includes((error as NodeJS.ErrnoException).code)
+  );
 }
 
 function countOf(

@@ -12,7 +12,7 @@ interface Events {
 test("buffered events are emitted on release, in order, to the listeners registered by then", () => {
   const hub = new EventHub<Events>(["first", "second"], silentLogger);
   const reported: string[] = [];
-  hub.hold();
+  hub.buffer();
   hub.emit("first", 1);
   expect(hub.has("second")).toBe(true);
   hub.on("first", (value) => reported.push(`first ${value}`));
@@ -29,7 +29,7 @@ test("buffered events are emitted on release, in order, to the listeners registe
 
 test("at most 10,000 events are buffered; then they go to the current listeners", () => {
   const hub = new EventHub<Events>(["first", "second"], silentLogger);
-  hub.hold();
+  hub.buffer();
   for (let at = 0; at < 10_000; at += 1) hub.emit("first", at);
   expect(hub.has("first")).toBe(false);
 });

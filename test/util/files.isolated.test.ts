@@ -5,7 +5,7 @@
 import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { rename, rm, whileHeldSync } from "../../src/util/files.ts";
+import { rename, rm, whileInUseSync } from "../../src/util/files.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
 import { temporaryDirectory } from "../support/directories.ts";
 
@@ -52,7 +52,7 @@ afterEach(() => void vi.restoreAllMocks());
 describe.each([
   ["a rename", () => rename(path, `${path}.moved`)],
   ["a removal", () => rm(path)],
-  ["a blocking call", async () => whileHeldSync(refuseOrMove)],
+  ["a blocking call", async () => whileInUseSync(refuseOrMove)],
 ])("%s", (_name, change) => {
   test.each(["EPERM", "EACCES", "EBUSY"])("is retried after %s on Windows", async (code) => {
     hold("win32", code, 2);

@@ -3,6 +3,9 @@
  * proposals, applied positions, saves and events pass between the threads, while the state is read here directly from the database that
  * the other thread writes.
  *
+ * Proposals and saves cross in one batch per event loop iteration. A lone proposal is sent without that wait, and so is a batch that has
+ * reached half of the proposals in flight, so that one half is written while the other is computed (replica/flush-batches.ts).
+ *
  * Invariants: events reach the sink in the order in which the host sent them; reads use the state generation that the sink was last
  * notified of; proposals count as in flight here until their outcome arrives.
  */
@@ -166,7 +169,7 @@ export class ThreadLog implements ReplicatedLog {
     const { channel, cells } = this.#options;
     const events = unpackEvents(packed);
     const inFlightCount = this.#inFlight.size;
-    const isHolding = this.#isSingleBatch && this.#unsent.length > 0;
+    const hasDeferred = this.#isSingleBatch && this.#unsent.length > 0;
     this.#earlyBatchSize = earlyCommands(inFlightCount);
     this.#isSingleBatch = inFlightCount >= EARLY_COMMANDS_MIN && cells.isContended;
     for (const event of events) {
@@ -179,8 +182,8 @@ export class ThreadLog implements ReplicatedLog {
     if (this.#isLastSettled) this.#options.poll?.ended();
     this.#deliver(events);
     this.#isLastSettled = false;
-    // Held proposals are sent together with those that follow from these events.
-    if (isHolding) this.#scheduleSend();
+    // Deferred proposals are sent together with those that follow from these events.
+    if (hasDeferred) this.#scheduleSend();
     // The sink has stopped reading the previous state.
     const installed = events.findLast(({ type }) => type === "snapshotInstalled");
     if (!this.#isClosed && installed?.type === "snapshotInstalled")

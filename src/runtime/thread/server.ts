@@ -48,7 +48,7 @@ export class ThreadServer implements LogSink {
   #readGeneration: number;
   #isStopped = false;
   /** Commits that wait for the next delivery. */
-  #held: LogEvent[] = [];
+  #buffered: LogEvent[] = [];
   #sentAt = -Infinity;
   #callCount = 0;
   #calledAt = -Infinity;
@@ -83,17 +83,17 @@ export class ThreadServer implements LogSink {
     const waitMs = this.#sentAt + FOLLOWER_BATCH_MS - now;
     const mayWait = waitMs > 0 && !group.isLeader && now - this.#calledAt > AFTER_CALL_MS;
     if (!mayWait || events.some(({ type }) => type !== "committed")) return this.#send(events);
-    if (this.#held.length === 0) scheduler.setTimeout(this.#sendHeld, waitMs);
-    for (const event of events) this.#held.push(event);
+    if (this.#buffered.length === 0) scheduler.setTimeout(this.#sendBuffered, waitMs);
+    for (const event of events) this.#buffered.push(event);
   }
 
-  readonly #sendHeld = (): void => {
-    if (this.#held.length > 0 && !this.#isStopped) this.#guarded(() => this.#send([]));
+  readonly #sendBuffered = (): void => {
+    if (this.#buffered.length > 0 && !this.#isStopped) this.#guarded(() => this.#send([]));
   };
 
   #send(latest: readonly LogEvent[]): void {
     const { channel, group, host, scheduler } = this.#options;
-    const events = this.#held.length === 0 ? latest : [...this.#held.splice(0), ...latest];
+    const events = this.#buffered.length === 0 ? latest : [...this.#buffered.splice(0), ...latest];
     this.#sentAt = scheduler.now();
     group.trackLeadership(events);
     for (const event of events) {

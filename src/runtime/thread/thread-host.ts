@@ -4,6 +4,9 @@
  *
  * Shutdown order: the log stops, the host releases the database, the thread ends, the main thread closes the database, and the directory
  * is released. The main thread also opens the database before the host's thread does (see `openShared`).
+ *
+ * Neither thread blocks on the other, except at process exit. The main thread then waits up to a second for the host's thread to destroy
+ * its accepted connections, because Node.js aborts if a worker reads a new HTTP/2 stream while it is being terminated.
  */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";

@@ -1,6 +1,11 @@
 /**
  * Crash-loop guard: keeps a run that hangs or kills the process from doing so after every restart. NodeGuard is the RunGuard of a real
  * process. It combines a TurnWatch with the BootRecords of earlier process instances.
+ *
+ * - When a turn has not returned after `turnTimeout`, another thread records its run, which is then blocked after a restart.
+ * - After two unclean exits in a row, the last within a minute of its start, runs are hydrated one at a time, so that the next crash points
+ *   to one run. A run that was being hydrated at two crashes in a row is blocked. An exit that the program makes between turns does not
+ *   count against the run.
  */
 
 import {
@@ -15,7 +20,7 @@ import {
 import { join, resolve } from "node:path";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { RunName } from "../../model/state/state-keys.ts";
-import { whileHeldSync } from "../../util/files.ts";
+import { whileInUseSync } from "../../util/files.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunGuard } from "../../workflow/execution/run-guard.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
@@ -250,7 +255,7 @@ export class BootRecords {
   close(): void {
     if (this.#isClosed) return;
     this.abandon();
-    this.#attempt(() => whileHeldSync(() => rmSync(this.#bootRecordPath, { force: true })));
+    this.#attempt(() => whileInUseSync(() => rmSync(this.#bootRecordPath, { force: true })));
   }
 
   /** Closes the file without removing it, as if the process had died. */
@@ -269,12 +274,12 @@ export class BootRecords {
     const lines = [...this.#suspects.values()].map((suspect) => `${JSON.stringify(suspect)}\n`);
     this.#attempt(() => {
       if (lines.length === 0) {
-        whileHeldSync(() => rmSync(this.suspectsPath, { force: true }));
+        whileInUseSync(() => rmSync(this.suspectsPath, { force: true }));
         return;
       }
       const fresh = `${this.suspectsPath}.new`;
       writeFileSync(fresh, lines.join(""), { flush: true });
-      whileHeldSync(() => renameSync(fresh, this.suspectsPath));
+      whileInUseSync(() => renameSync(fresh, this.suspectsPath));
     });
   }
 
