@@ -10,9 +10,9 @@ import { promisify } from "node:util";
 import { systemScheduler } from "./scheduler.ts";
 
 /** Windows answers with these codes while another program, such as a virus scanner, has the file open. */
-const IN_USE_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
+const BUSY_CODES: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];
 /** Delays before each retry of an operation on a file in use, in ms: 5 s in all. */
-const IN_USE_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
+const BUSY_DELAYS_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640, 1280, 2560];
 
 /** Rejects unless the path exists and has the permissions. */
 export const access: typeof fs.access.__promisify__ = promised("access");
@@ -79,7 +79,7 @@ export class OpenFile {
 
 /** Calls a blocking rename or removal. On Windows, retries while the file is in use. */
 export function whileInUseSync(change: () => void): void {
-  for (const delayMs of IN_USE_DELAYS_MS) {
+  for (const delayMs of BUSY_DELAYS_MS) {
     try {
       return change();
     } catch (error) {
@@ -92,7 +92,7 @@ export function whileInUseSync(change: () => void): void {
 
 function whileInUse(change: (...args: unknown[]) => Promise<void>): typeof change {
   return async (...args) => {
-    for (const delayMs of IN_USE_DELAYS_MS) {
+    for (const delayMs of BUSY_DELAYS_MS) {
       try {
         return await change(...args);
       } catch (error) {
@@ -105,9 +105,7 @@ function whileInUse(change: (...args: unknown[]) => Promise<void>): typeof chang
 }
 
 function isInUse(error: unknown): boolean {
-  return (
-    process.platform === "win32" && IN_USE_CODES.includes((error as NodeJS.ErrnoException).code)
-  );
+  return process.platform === "win32" && BUSY_CODES.includes((error as NodeJS.ErrnoException).code);
 }
 
 function countOf(
