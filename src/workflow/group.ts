@@ -57,7 +57,7 @@ import {
   type StepLink,
 } from "./leader/step-link.ts";
 
-/** How long a node that stops its steps waits for their records to be committed, in ms. */
+/** How long a drain that has timed out waits to record its unfinished attempts for the next leader, in ms. */
 const SAVE_STEPS_MS = 500;
 
 /** Events of a group. Called after the state has changed; must not throw. */
@@ -66,11 +66,11 @@ export interface GroupListener
   runEnded(ended: RunEndedEffect, reader: Pick<RunReader, "waitMsAtEnd">): void;
   /** Called once after startup with the members of the recovered state, before any change. */
   membersLoaded?(members: Members): void;
-  /** The hold has ended. Called before any step starts. */
+  /** Called when an operator has released a held cluster, before any step starts. */
   released?(): void;
-  /** A snapshot has replaced the events committed after `since` (machine time in ms). */
+  /** Called when this node has skipped entries by installing a snapshot. Events after `since` (machine time in ms) may go unreported. */
   eventsMissed(since: number): void;
-  /** The ids are 0 and null when this node knows no leader. */
+  /** Called when this node learns of a new leader or loses one. With no known leader, `leaderReplicaId` is 0 and `leaderNodeId` null. */
   leaderChanged(change: {
     readonly leaderReplicaId: number;
     readonly leaderNodeId: string | null;
@@ -80,7 +80,7 @@ export interface GroupListener
 
 interface WorkflowGroupOptions {
   readonly log: ReplicatedLog;
-  /** Workflows registered before `open` is called run from the first entry on. */
+  /** This node's definitions. Those registered before `open` are available during recovery; later ones need `definitionAdded`. */
   readonly registry: Registry;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -89,35 +89,34 @@ interface WorkflowGroupOptions {
   /** Logger for workflows and steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
   readonly settings: EngineSettings;
-  /** Client through which steps call runs. @defaultValue none */
+  /** Returns the client with which a step's code starts and signals other runs. @defaultValue none: using it throws */
   readonly client?: (() => InnerClient) | undefined;
   readonly retention: Retention;
   /** Scheduler for background work: sweeps and scans. */
   readonly housekeeping: Scheduler;
-  /** Longest delay before state is saved, in ms. @defaultValue 100 */
+  /** Longest time that changed rows stay in the overlay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
   /** Returns the node id of a replica of this group; null for 0 and for an unknown replica. */
   readonly nodeIdOf: (replicaId: number) => string | null;
-  /** The runtime's `callTimeout`, in ms. @defaultValue 10 s */
+  /** The runtime's `callTimeout` in ms. It limits how long a wait for a result looks for this node's first leader. @defaultValue 10 s */
   readonly callTimeoutMs?: number | undefined;
-  /** Id of this node. */
   readonly nodeId: string;
-  /** Used only to report its size. @defaultValue none */
+  /** The node's data directory, used only to report its size in the node's statistics. @defaultValue none */
   readonly dataDir?: string | undefined;
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex?: (() => Promise<number>) | undefined;
   /** Link for steps that run on other nodes. @defaultValue null: there are no other nodes */
   readonly stepLink?: StepLink | null | undefined;
-  /** @defaultValue none */
+  /** Returns the nodes of which a commit needs a majority, and whether each is connected. @defaultValue none */
   readonly voters?: StepDependencies["voters"] | undefined;
   /** Link to leaders on other nodes. @defaultValue null: there are no other nodes */
   readonly link?: LeaderLink | null | undefined;
   readonly listener: GroupListener;
-  /** @defaultValue none */
+  /** Keeps this node from executing runs that are suspected of hanging or crashing it. @defaultValue no run is suspected */
   readonly guard?: RunGuard | undefined;
-  /** @defaultValue those of this version */
+  /** The level of each command and field, which decides what may be proposed during an upgrade. @defaultValue those of this version */
   readonly commandLevels?: CommandLevels | undefined;
-  /** Used in error messages. */
+  /** Limit on the bytes of proposals in flight. Clients' calls are refused as overloaded when their share of it is used up. */
   readonly inFlightBytesMax: number;
   /** Called for a broken invariant or unreadable state: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
@@ -125,13 +124,13 @@ interface WorkflowGroupOptions {
 
 /** An active run, and what it waits for. */
 export interface WaitingRun extends Pick<RunSummary, "workflowId" | "waitingFor"> {
-  /** Why it is blocked; null if it is not. */
+  /** The error that blocks the run on this node; null if the run is not blocked. */
   readonly blockingError: Error | null;
-  /** Keys of its pending operations, if it is cached. */
+  /** Keys of the run's pending operations. The list is complete only for a cached run, because it comes from the executor. */
   readonly keys: readonly string[];
 }
 
-/** The workflows of one group on one node. */
+/** The runtime's entry to the workflow layer. It owns the parts, passes events between them, and stops them together. */
 export class WorkflowGroup {
   /** Calls on runs: starts, signals, waits and reads. */
   readonly calls: GroupCalls;
@@ -141,9 +140,7 @@ export class WorkflowGroup {
   readonly queries: QueryCalls;
   /** Listeners for all events of runs. */
   readonly watchers: RunWatchers = new RunWatchers();
-  /** Reads runs from the state. */
   readonly reader: RunReader;
-  /** Timing metrics. */
   readonly times: GroupTimes = new GroupTimes();
   readonly #engine: WorkflowEngine;
   readonly #applyLoop: ApplyLoop;
@@ -158,7 +155,7 @@ export class WorkflowGroup {
   #opened: Promise<void> = Promise.resolve();
   #isHoldLogged = false;
 
-  /** Creates the parts from the bottom up. Events travel upwards through the two listeners. */
+  /** Creates the parts from the bottom up. Lower parts reach those created later through `#stateListener` and `#engineListener`. */
   private constructor(options: WorkflowGroupOptions, machine: Machine, overlay: Overlay) {
     const { log, scheduler, nodeIdOf, link = null } = options;
     this.#options = options;
@@ -171,7 +168,7 @@ export class WorkflowGroup {
       times: this.times,
     });
     const { members } = machine.members();
-    // Applies until `knownToAll` is called again. A single node has no other members to consider.
+    // Start with the command level of the stored members, so that nothing too new is proposed before the cluster layer calls `knownToAll`.
     if (link !== null && members.length > 0) this.#proposals.knownToAll(levelOfAll(members));
     const applyLoop = new ApplyLoop({
       log,
@@ -222,8 +219,7 @@ export class WorkflowGroup {
   }
 
   /**
-   * Loads the state that is on disk and opens the log's stream.
-   *
+   * Loads the saved state and starts applying the log. Recovery continues in the background until `opened` resolves.
    * @throws {StorageCorruptedError} when the state cannot be read.
    */
   static async open(options: WorkflowGroupOptions): Promise<WorkflowGroup> {
@@ -241,7 +237,7 @@ export class WorkflowGroup {
     return this.#opened;
   }
 
-  /** What the limit on the number of ended runs has cost. */
+  /** For statistics: how many runs the limit on ended runs has deleted before their retention was over, and the age of the last. */
   get retention(): Pick<RetentionScan, "deletedEarly" | "deletedAfterMs"> {
     return this.#backgroundJobs.retention;
   }
@@ -268,7 +264,7 @@ export class WorkflowGroup {
     return this.#applyLoop.machine.activeRunCount;
   }
 
-  /** Number of step attempts that this node runs for other leaders, including finished ones that it still remembers. */
+  /** Number of attempts that this node tracks as a worker, including ended ones that it has not forgotten yet. */
   get assignedAttempts(): number {
     return this.#engine.assigned?.remembered ?? 0;
   }
@@ -278,12 +274,11 @@ export class WorkflowGroup {
     return this.#proposals.inFlightBytes;
   }
 
-  /** Finds work that is due and does not move. The owner of the group calls its `check`. */
+  /** Detects a leader whose due work makes no progress. It has no timer, so the group's owner must call its `check` regularly. */
   get progress(): ProgressWatch {
     return this.#engine.progress;
   }
 
-  /** Number of cached runs. */
   get cachedRunCount(): number {
     return this.#engine.cachedRunCount;
   }
@@ -305,7 +300,7 @@ export class WorkflowGroup {
     }));
   }
 
-  /** Everything through this index is applied. */
+  /** Index of the last log entry that this node has applied. */
   get appliedIndex(): number {
     return this.#applyLoop.appliedIndex;
   }
@@ -315,7 +310,7 @@ export class WorkflowGroup {
     return this.#applyLoop.machine.hold;
   }
 
-  /** The environment of the cluster, if it has one. */
+  /** The environment name stored in the state, such as "production", by which a copy in another environment is recognized. */
   get environment(): string | undefined {
     return this.#applyLoop.machine.environment;
   }
@@ -330,12 +325,11 @@ export class WorkflowGroup {
     return this.#applyLoop.leaderReplicaId;
   }
 
-  /** The nodes of the group. */
   members(): Members {
     return this.#applyLoop.machine.members();
   }
 
-  /** Returns the workflows that a member has published; undefined if it has published nothing. */
+  /** Returns the definitions that a member has announced in the log as registered; undefined if it has announced nothing yet. */
   published(nodeId: string): Published | undefined {
     return this.#applyLoop.machine.published(nodeId);
   }
@@ -350,7 +344,7 @@ export class WorkflowGroup {
     return this.#engine.divergedRuns();
   }
 
-  /** The log clock, in ms. */
+  /** Returns the current machine time in ms. Unlike the time of the last batch, it advances between entries. */
   machineTimeNow(): number {
     return this.#options.log.machineTimeNow();
   }
@@ -372,7 +366,8 @@ export class WorkflowGroup {
           resolve(result?.type === "member" ? result : null);
         },
       };
-      // Older members would not store these options. Each node publishes its own once all are upgraded.
+      // Older members would not store a joining node's labels and `votersMax`, so the states would differ. They are left out, and the node
+      // publishes them once all members are upgraded.
       const omitsOptions =
         command.type === "MemberJoin" && this.#proposals.knownLevel < LEVELS.labels;
       const encoded = encodeCommand(
@@ -406,8 +401,8 @@ export class WorkflowGroup {
   }
 
   /**
-   * Stops starting steps. Resolves when those in flight have ended and are applied, or after `drainMs` when the next leader can continue
-   * them. `isFinal`: this node is about to go, so it gives up its own.
+   * Stops starting steps, and resolves when the attempts in flight have ended and their results are applied. After `drainMs` it records the
+   * remaining attempts for the next leader instead. With `isFinal` this node is about to close, so it first gives up those that run here.
    */
   async drain(drainMs: number, isFinal = false): Promise<void> {
     if (await this.#within(drainMs, (done) => this.#engine.drain(done))) return;
@@ -454,7 +449,7 @@ export class WorkflowGroup {
       nodeId: options.nodeId,
       log: options.log,
       state: applyLoop.overlay,
-      // A snapshot may replace the machine.
+      // Look the machine up on each use, because a snapshot replaces it.
       runs: {
         activeRun: (workflowId) => applyLoop.machine.activeRun(workflowId),
         activeRuns: () => applyLoop.machine.activeRuns(),
@@ -534,7 +529,7 @@ export class WorkflowGroup {
     };
   }
 
-  /** Returns undefined when there are no other nodes. */
+  /** Returns what the engine needs to assign steps to other nodes and to run theirs; undefined when there are no other nodes. */
   #stepDependencies(): StepDependencies | undefined {
     const { stepLink = null, ids, voters = () => [] } = this.#options;
     if (stepLink === null) return undefined;
@@ -626,7 +621,7 @@ export class WorkflowGroup {
 
   #loadOlderGraphs(definition: { readonly name: string; readonly version: number }): void {
     loadOlderGraphs(this.callContext.parts, definition).catch(() => {
-      // This node is closing, or its state was replaced. The next leader starts again.
+      // The load fails if this node closes or installs a snapshot. That is harmless, because every new leader repeats it.
     });
   }
 

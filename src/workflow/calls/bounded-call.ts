@@ -7,7 +7,7 @@ import { atRoot } from "../../util/async-context.ts";
 import type { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 
-/** Settles a call. */
+/** The handle through which the code that serves a call ends it. Only the first `resolve` or `reject` has an effect. */
 export interface BoundedCall<T> {
   readonly isOver: boolean;
   resolve(answer: T): void;
@@ -18,18 +18,18 @@ export interface BoundedCall<T> {
 export interface CallHandler {
   /** Returns the error to reject with at the timeout. */
   timedOut(): Error;
-  /** Called when the call ends, for any reason. */
+  /** Called once when the call ends, for any reason, so that the handler can drop its timers and subscriptions. */
   ended(): void;
 }
 
-/** What the calls of one owner share. */
+/** Dependencies that all calls of one CallContext share. */
 export interface BoundedCalls {
   readonly scheduler: Scheduler;
-  /** Calls in flight. */
+  /** Calls in flight, tracked so that they can be rejected when the runtime closes. */
   readonly calls: ChurnSet<BoundedCall<never>>;
 }
 
-/** Starts a bounded call. */
+/** Returns the promise of a call. `start` begins the work and settles the call, unless the timeout or abort in `bounds` comes first. */
 export function callWithin<T>(
   bounds: WaitBounds,
   dependencies: BoundedCalls,
@@ -79,7 +79,7 @@ class Call<T> implements BoundedCall<T> {
       this.reject(error);
       return;
     }
-    // It may have been answered synchronously.
+    // If `start` has settled the call synchronously, `#end` had no handler to notify yet.
     if (this.#isOver) {
       handler.ended();
       return;

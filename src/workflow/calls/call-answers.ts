@@ -23,13 +23,14 @@ import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
 export function remoteError(failure: Failure): Error {
   const error = errorOf(failure);
   if (failure.code !== "ERR_VALIDATION_FAILED") return error;
-  // `errorOf` does not restore this class, and histories replay with that. Too many issues are lost.
+  // `errorOf` does not restore ValidationError, and cannot be changed because replays depend on its results. `issues` is missing if the
+  // list exceeded the size limit of a Failure.
   const { field = "input", issues } = error as Partial<ValidationError>;
   return new ValidationError({ field, issues: issues ?? [{ message: error.message, path: "" }] });
 }
 
 /**
- * Returns the answer to a start.
+ * Returns the run that a start has created or found, or throws the error for the state machine's refusal.
  * @throws {WorkflowAlreadyStartedError}
  * @throws {WorkflowIdConflictError}
  * @throws {HistoryLimitError}
@@ -71,7 +72,7 @@ export function startAnswer(
   }
 }
 
-/** Names what a start brings to an existing run. */
+/** Names, for an error message, the part of a start that an existing run would have received. */
 function joinedWith({ signal, update }: StartRequest): string {
   if (update) return `update ${JSON.stringify(update.name)}`;
   return signal ? `signal ${JSON.stringify(signal.name)}` : "debounced start";
@@ -99,7 +100,7 @@ export function isTargetWorkflow(
   return workflowName === undefined || run.workflowName === workflowName;
 }
 
-/** The error for a call to a run of another workflow. */
+/** Builds the error for a call that names one workflow, while the run with that workflow id belongs to another. */
 export function notTarget(
   { workflowId, workflowName }: RunTarget,
   found: { workflowName: string; workflowVersion: number } | undefined,
@@ -111,9 +112,9 @@ export function notTarget(
   });
 }
 
-/** Describes a call on a run. */
+/** The facts about a call that `checkCallResult` needs to choose and word its error. */
 export interface CallOfRun {
-  /** Used in error messages. */
+  /** Names the call in error messages, such as `signal "approve"`. */
   readonly name: string;
   readonly target: RunTarget;
   /** Whether the call fails if the run has ended. A signal does; a cancel or terminate does not. */
@@ -121,12 +122,12 @@ export interface CallOfRun {
   readonly limits: HistoryLimits;
   /** Key of the promise that the call settles. @defaultValue it settles none */
   readonly promiseKey?: string | undefined;
-  /** Returns the error for a call that has had no effect. @defaultValue that is no error */
+  /** Builds the error for the outcome `repeated`, which means that the call changed nothing. @defaultValue the call succeeds */
   readonly repeated?: (() => Error) | undefined;
 }
 
 /**
- * Checks the result of any call but a start.
+ * Throws the caller's error if the state machine has refused a call. Starts have `startAnswer` instead.
  * @throws {WorkflowNotFoundError}
  * @throws {PromiseSettledError}
  * @throws {PromiseNotFoundError}

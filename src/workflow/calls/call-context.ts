@@ -69,18 +69,18 @@ export interface GroupParts {
   readonly guard: RunGuard;
   /** Link to the other nodes; null when there are none. */
   readonly link: LeaderLink | null;
-  /** True if the state lists members. Calls then wait while the cluster is being founded. */
+  /** False for a standalone node. A new cluster defers calls until all its founding nodes vote (proposed-call.ts). */
   readonly isCluster: boolean;
   readonly settings: ExecutorSettings;
   readonly historyLimits: HistoryLimits;
   readonly payloadBytesMax: number;
-  /** Used only in error messages. */
+  /** Limit on the bytes of proposals in flight. Calls quote it in an OverloadedError. */
   readonly inFlightBytesMax: number;
-  /** How long a wait may take to find the first leader, in ms. @defaultValue 10 s */
+  /** How long `whenCaughtUp` waits for this node's first leader, in ms, because its call may have no timeout. @defaultValue 10 s */
   readonly callTimeoutMs: number | undefined;
-  /** Reported in this node's statistics; see `ClusterStats.deletedAfterMs`. */
+  /** For this node's statistics: the age in ms at which the limit on ended runs last deleted a run early; null if it deletes none early. */
   readonly deletedAfterMs: () => number | null;
-  /** Used only to report its size. */
+  /** The node's data directory. Calls use it only to report its size in the node's statistics. */
   readonly dataDir: string | undefined;
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex: (() => Promise<number>) | undefined;
@@ -156,7 +156,10 @@ export class CallContext {
    */
   readonly accept: Accept = (command) => acceptCall(command, this.parts, this.#checks);
 
-  /** Returns `accept` if the leader must check this call of its own. Other calls are proposed directly, which saves decoding them. */
+  /**
+   * Returns `accept` if a call made on the leader needs the leader's checks, as an update needs validation. Other calls are proposed
+   * directly, which saves decoding them.
+   */
   acceptOf(call: Command): Accept | undefined {
     return hasUpdate(call) || this.#checks.unhandled.concerns(call) ? this.accept : undefined;
   }
@@ -193,7 +196,7 @@ export class CallContext {
     return this.bounded(bounds, () => this.parts.applyLoop.caughtUp());
   }
 
-  /** Calls `then` once this node has caught up, unless `call` is over by then. */
+  /** Calls `then` once this node has applied everything acknowledged so far, unless `call` is over by then. */
   whenCaughtUp(call: BoundedCall<never>, then: () => void): void {
     const { applyLoop, callTimeoutMs: timeoutMs = 10_000 } = this.parts;
     const caughtUp = applyLoop.hasSeenLeader
@@ -202,7 +205,7 @@ export class CallContext {
     const done = caughtUp.then(() => {
       if (!call.isOver) then();
     });
-    // Errors, such as an unreadable row, go to the caller.
+    // An error in `then`, such as an unreadable row, must fail the call instead of becoming an unhandled rejection.
     done.catch(call.reject.bind(call));
   }
 
@@ -225,13 +228,13 @@ export class CallContext {
     }));
   }
 
-  /** Runs `work` within a call's bounds. A timeout blames the quorum, unless `late` returns another error. */
+  /** Runs `work` within a call's bounds. At the timeout it rejects with a NoQuorumError, unless `late` returns another error. */
   bounded<T>(bounds: CallBounds, work: () => Promise<T>, late?: () => Error | null): Promise<T> {
     const { applyLoop, log } = this.parts;
     const { group, database } = log;
     return this.wait<T>(bounds, (call) => {
       this.#untilFirstLeader(call, work).then(call.resolve.bind(call), call.reject.bind(call));
-      // A majority may have answered while this node was still reading or applying.
+      // The message does not claim that the majority is gone, because this node may only have been slow to read or apply.
       const found = "did not respond on this node within callTimeout";
       const timedOut = (): Error =>
         late?.() ?? new NoQuorumError(applyLoop.hasSeenLeader ? { group, found, database } : log);
@@ -239,7 +242,7 @@ export class CallContext {
     });
   }
 
-  /** Repeats a read that finds no quorum, as long as this node has not seen its first leader. */
+  /** Repeats a read that finds no quorum until this node has seen its first leader, because the other nodes may still be starting. */
   #untilFirstLeader<T>(call: BoundedCall<never>, read: () => Promise<T>): Promise<T> {
     if (this.parts.applyLoop.hasSeenLeader) return read();
     return read().catch((error: unknown) => {

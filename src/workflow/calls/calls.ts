@@ -32,7 +32,7 @@ export interface GroupCalls extends WorkflowService {
   ): Promise<void>;
   dismiss(run: RunTarget, reason: string, bounds: CallBounds, keepDebts?: boolean): Promise<void>;
   describe(run: RunTarget, bounds: ReadBounds, visit?: EventVisitor): Promise<DescribedRun>;
-  /** Reads what the state machine has in memory. */
+  /** Calls `read` with the state machine, once this node's state is as current as `bounds` requires. */
   readMachine<T>(bounds: ReadBounds, read: (machine: Machine) => T): Promise<T>;
 }
 

@@ -16,17 +16,23 @@ import { queryRun, signalRun } from "./run-calls.ts";
 
 const CONCURRENCY = 16;
 
-/** What to do with which dead letters of a run. */
+/** An operator's request to retry or discard some dead letters of one graph run. */
 export interface DeadLetterRequest {
   readonly target: RunTarget;
   readonly action: "retry" | "discard";
-  /** @defaultValue all */
+  /** Selects the dead letters to act on. @defaultValue all */
   readonly matches?: ((letter: DeadLetter) => boolean) | undefined;
-  /** Limits a retry to the dead letters that need this choice. For others, `restart` would repeat all completed children. */
+  /**
+   * Whether a retried graph node resumes or restarts its child runs. If set, only the dead letters whose last retry asked for this choice
+   * are retried, because for the others `restart` would repeat all completed children.
+   */
   readonly children?: ChildrenChoice | undefined;
 }
 
-/** Sends a signal for each dead letter, and resolves with their number. @throws {InvalidArgumentError} if none needs `children`. */
+/**
+ * Sends the graph a signal for each selected dead letter, and resolves with their number.
+ * @throws {InvalidArgumentError} if `children` is set, but no selected dead letter asks for it.
+ */
 export async function settleDeadLetters(
   context: CallContext,
   { target, action, children, matches = () => true }: DeadLetterRequest,
@@ -43,7 +49,7 @@ export async function settleDeadLetters(
       all.push(...(decodePayload(page, action) as DeadLetter[]));
     }
   } catch (error) {
-    // The run is no graph, or has not started executing.
+    // A run without this query handler is no graph, or has not started executing. Either way it has no dead letters.
     if (!(error instanceof HandlerNotFoundError)) throw error;
   }
   const chosen = all.filter((letter) => matches(letter) && (!children || letter.needsChoice));
@@ -56,7 +62,7 @@ export async function settleDeadLetters(
     const payload = encoded(children ? { id, children, isAnswer: true } : id);
     const signal = { name: `${action}Node`, payload, signalId: null };
     const requestId = bounds.requestId && letterRequestId(bounds.requestId, label);
-    // These signals can make a long graph continue as new.
+    // These signals can make a long graph continue as new, so the remaining ones must follow it to its next run.
     return signalRun(context, { ...target, follow: true }, signal, { ...bounds, requestId });
   };
   await eachConcurrently(chosen.slice(0, -1).values(), CONCURRENCY, (letter) => send(letter));
@@ -64,14 +70,17 @@ export async function settleDeadLetters(
   return chosen.length;
 }
 
-/** Derives the request id of the signal for one dead letter. Without `id` it is that of the last, which shows that all were sent. */
+/**
+ * Derives the request id of the signal for dead letter `id` from the id of the whole call. The last signal is sent after all others and
+ * without `id`, so a repeated call can look that request up to learn that all were sent.
+ */
 export function letterRequestId(requestId: Uint8Array, id = ""): Uint8Array {
   return signalRequestId(`${requestId.join()} ${id}`);
 }
 
 /**
- * Loads the suspended graphs of older replay rules that keep dead letters, one at a time, so that the leader records those. An older
- * version did not, and nothing else would load such a run.
+ * Loads the suspended graph runs that may have unrecorded dead letters, one at a time. The leader records a loaded graph's dead letters in
+ * the state, where operators find them. Releases before the rule `notesDeadLetters` did not, and nothing else would load such a run.
  */
 export async function loadOlderGraphs(
   { applyLoop, scheduler, engine }: GroupParts,

@@ -1,12 +1,15 @@
 /**
- * Deleting and dismissing ended runs, and the `onFailure` handlers that wait for the end of a hold.
- * The called node finds the runs and names each by its run id,
- * so a repeated command never reaches a later run with the same workflow id and number.
+ * Deleting and dismissing ended runs. The called node finds the runs and names each by its run id, so a repeated command never reaches a
+ * later run with the same workflow id and number.
  *
- * A delete takes one command per run, or several for a long history. Children go before their
- * parents, so a call that is interrupted finds the rest when it is made again. All runs are marked
- * first: the log then refuses either a mark or a concurrent fork. A call that is refused removes its
- * marks, and one that has all its marks cannot be refused.
+ * A delete takes one command per run, or several for a long history. Children go before their parents, so a call that is interrupted finds
+ * the rest when it is made again.
+ *
+ * A fork whose children were deleted would repeat their steps. So a delete with children first *marks* all its runs, and apply refuses
+ * whichever comes second, the mark or the fork. A call that is refused removes its marks, and one that has all its marks cannot be refused.
+ *
+ * A *handler* in this file is the `onFailure` workflow that a run's end starts. In a held cluster its start waits in the outbox, where an
+ * operator can list or drop it.
  */
 
 import { eachConcurrently } from "../../api/bulk.ts";
@@ -45,7 +48,11 @@ import type { CallContext, GroupParts } from "./call-context.ts";
 /** Number of runs that one call deletes at a time. */
 const CONCURRENCY = 16;
 
-/** Dismisses a run and its failed children; with `keepDebts`, not those that owe something. @throws {WorkflowNotFoundError} @throws {RunNotEndedError} */
+/**
+ * Dismisses a run and its failed descendants. With `keepDebts`, descendants that owe something are left for an operator.
+ * @throws {WorkflowNotFoundError}
+ * @throws {RunNotEndedError}
+ */
 export async function dismissRun(
   context: CallContext,
   {
@@ -75,7 +82,7 @@ export async function dismissRun(
 async function failedBelow(run: RunView, parts: GroupParts): Promise<RunView[]> {
   const { machine } = parts.applyLoop;
   if (run.status !== "failed" || !machine.isNewest(run)) return [];
-  // A resumed child names the run that first started it.
+  // A child that a fork has taken over still names the fork's source as its parent, so the sources' children are searched too.
   let parents = [run];
   for (let number = run.runNumber - 1; number > 0; number -= 1) {
     const source = machine.findRun(run.workflowId, number);
@@ -90,11 +97,14 @@ async function failedBelow(run: RunView, parts: GroupParts): Promise<RunView[]> 
   return below.filter((child) => isOpenFailure(child) && machine.isNewest(child));
 }
 
-/** The runs to delete. */
+/** A request to delete the runs of `target`, and with `children` all their descendants. */
 export interface Deletion {
   readonly target: RunTarget;
   readonly children: boolean;
-  /** The target counts as not found unless this is its last run. @defaultValue any */
+  /**
+   * The newest run that the caller has seen. If the target now ends with another run, it counts as not found, so that a bulk delete spares
+   * a run that has started since its check. @defaultValue no such check
+   */
   readonly last?: Pick<RunView, "runNumber" | "startedAt"> | undefined;
 }
 
@@ -116,7 +126,7 @@ export async function deleteRuns(
   const mark = async (run: RunView): Promise<void> => {
     await proposeMark(context, run, { requestId, onlyMarks: true }, bounds);
     checkAccepted(run, parts, ({ flags }) => (flags & RUN_FLAGS.deleting) !== 0);
-    // The mark of an interrupted call stays, because that call may have deleted children.
+    // A refusal removes only this call's marks. An earlier mark stays, because its interrupted call may have deleted children.
     if ((run.flags & RUN_FLAGS.deleting) === 0) marked.push(run);
   };
   try {
@@ -177,7 +187,7 @@ async function forksOf(sources: readonly RunView[], parts: GroupParts): Promise<
     const fork =
       forkedTo && parts.applyLoop.machine.findRun(forkedTo.workflowId, forkedTo.runNumber);
     const start = fork && parts.reader.eventAt(fork, 0)?.command;
-    // Another run may have the number of a deleted fork.
+    // The fork may have been deleted and its run number used again, so check that this run really is a fork of the source.
     if (forkedTo && start?.type === "RunStart" && start.forkedFrom?.runId.join() === runId.join())
       for (const run of await targetRuns({ ...forkedTo, follow: true }, parts)) forks.push(run);
   }
@@ -246,7 +256,8 @@ async function handlerRuns(runs: readonly RunView[], parts: GroupParts): Promise
   for (const run of runs) {
     if ((run.flags & RUN_FLAGS.hasFailureHandler) === 0) continue;
     const workflowId = handlerId(run);
-    // A start that is still in the outbox counts as an open run, unless the delete drops it.
+    // A handler whose start is still in the outbox is about to run, so it refuses the delete as an active run does. In a held cluster the
+    // delete drops that start instead.
     if (isHandlerDue(run, parts.applyLoop.overlay) && !isHandlerHeld(run, parts))
       throw new RunNotEndedError({ workflowId, call: "delete" });
     for (const handler of await storedRuns(workflowId, parts)) handlers.push(handler);
@@ -254,7 +265,10 @@ async function handlerRuns(runs: readonly RunView[], parts: GroupParts): Promise
   return handlers;
 }
 
-/** True if a run's handler waits for the end of a hold. Outside of one it is about to start, and a delete must not race with that. */
+/**
+ * True if the start of a run's handler waits for the cluster's release. Only then may a delete drop that start: otherwise the leader is
+ * about to propose it, and the delete would race with that.
+ */
 function isHandlerHeld(run: RunView, { applyLoop }: GroupParts): boolean {
   return applyLoop.machine.hold !== null && isHandlerDue(run, applyLoop.overlay);
 }
@@ -290,7 +304,7 @@ export async function dueHandlers(context: CallContext, bounds: CallBounds): Pro
   return (await heldHandlers(context.parts.applyLoop)).map(({ runId: _id, ...due }) => due);
 }
 
-/** Drops the held handlers of a workflow id, or with null all. Returns their number. */
+/** Keeps the handlers of workflow id `id`, or with null all handlers, from starting at the cluster's release. Returns their number. */
 export async function dropHandlers(
   context: CallContext,
   id: string | null,
@@ -306,16 +320,16 @@ export async function dropHandlers(
   return handlers.length;
 }
 
-/** The workflow ids that children may have, and the run ids of their parents. */
+/** A search for children: `ids` are the workflow ids to examine, and a run is a child if its parent's run id is in `parentIds`. */
 interface Search {
   readonly ids: Set<string>;
   readonly parentIds: Set<string>;
 }
 
 /**
- * Adds what a run's history says about its children. Only a child's end names it; otherwise it is
- * among the runs that started at that time. If a child is gone, its continuations and children are
- * among the runs that started while the run waited for it.
+ * Adds to `search` the workflow ids that a run's children may have. A history records a child's id only with the child's end, so:
+ * - a child without a recorded end is looked for among the runs that started at the time of its start event;
+ * - if a child has been deleted, its continuations and children are looked for among the runs that started while the run waited for it.
  */
 async function addCandidates(run: RunView, search: Search, parts: GroupParts): Promise<void> {
   const { ids, parentIds } = search;
@@ -328,7 +342,8 @@ async function addCandidates(run: RunView, search: Search, parts: GroupParts): P
       from = seq + 1;
       if (command.type === "Sent" && command.outcome === "started" && isChildKey(command.key)) {
         const starter = command.runId.join();
-        // A fork inherits the children of the missing runs of its id.
+        // A fork has copied this start from an earlier run of its workflow id. If that run has been deleted, its children count as the
+        // fork's, because no delete would find them otherwise.
         if (command.workflowId === run.workflowId && !parentIds.has(starter)) {
           siblings ??= await storedRuns(run.workflowId, parts);
           if (!siblings.some(({ runId }) => runId.join() === starter)) parentIds.add(starter);
@@ -399,8 +414,9 @@ function proposeMark(
 }
 
 /**
- * Reads the outcome of a command from the run, because only the leader gets its result. Returns
- * false if the run is gone. @throws {RunNotEndedError}
+ * Checks in the run's record that apply has accepted a RunDelete, because only the leader gets the command's result. Returns false if the
+ * run is gone.
+ * @throws {RunNotEndedError} if apply has refused, because an active fork needs the run.
  */
 function checkAccepted(
   { workflowId, runNumber, runId }: RunView,

@@ -1,4 +1,12 @@
-/** The fork call: reads the run's history on this node, plans the fork (fork-plan.ts), and proposes one command that names the events to copy. */
+/**
+ * The fork call: reads the source's history on this node, plans the fork, and proposes one RunFork that names the events to copy.
+ *
+ * The plan (fork-plan.ts) has the fork point, `place`, and the later events that the fork keeps. A fork without `from` is a repair: it
+ * continues where the source failed, and must repeat no completed work. The fork's *inheritance* is what it takes over besides events, such
+ * as the idempotency keys of its steps.
+ *
+ * A fork whose function does not fit the events that it was given is blocked. The next fork of its workflow id terminates and replaces it.
+ */
 
 import type { CallBounds, ForkRequest, RunTarget } from "../../api/service.ts";
 import {
@@ -67,15 +75,15 @@ import {
 import { sagaOf } from "./fork-undo.ts";
 import { controlRun } from "./run-calls.ts";
 
-/** A fork call in progress on this node. */
+/** A fork call in progress on this node. Later forks of its source's ancestors and descendants wait for it. */
 export interface PendingFork {
   readonly workflowId: string;
-  /** Workflow ids of the runs above its source. */
+  /** Workflow ids of the source's ancestors: its parent, that run's parent, and so on. */
   readonly above: readonly string[];
   readonly done: Promise<unknown>;
 }
 
-/** Starts a run with events of another one. */
+/** Forks the target run and returns the new run. Plans again if a related run changes before the fork is applied. */
 export async function forkRun(
   context: CallContext,
   { target, ...asked }: ForkRequest & { readonly target: RunTarget },
@@ -89,15 +97,15 @@ export async function forkRun(
   const { machine } = parts.applyLoop;
   const workflowId = request.workflowId ?? target.workflowId;
   const requestId = context.requestId(bounds);
-  // A repeated call would find its own fork as the newest run, and refuse to fork it.
+  // Answer a repeated call from the state. Otherwise it would find its own fork as the newest run, and refuse to fork that.
   const first = machine.requestResult({ type: "RunStart", workflowId, requestId });
   if (first?.type === "start" && first.outcome === "started") {
     return { workflowId, runNumber: first.runNumber };
   }
   const run = foundRun(machine, target);
   const above = ancestorsOf(run, parts).map(({ parent }) => parent.workflowId);
-  // Related forks take turns in the order of their calls, so that a bulk repair, which names children first, passes their results up.
-  // Apply refuses the stale plans of forks through different nodes, but gives them no order.
+  // Forks of ancestors and descendants run in the order of their calls. A bulk repair forks children first, and a parent's plan must see
+  // those forks to use their results. Calls through different nodes have no order: apply only refuses their stale plans.
   const related = [...forks].filter(
     (other) => above.includes(other.workflowId) || other.above.includes(run.workflowId),
   );
@@ -105,7 +113,7 @@ export async function forkRun(
     if (related.length > 0) await Promise.allSettled(related.map(({ done }) => done));
     for (;;) {
       const active = parts.applyLoop.machine.activeRun(workflowId);
-      // This node knows that a fork is blocked once it has replayed it.
+      // The active run may be a blocked fork that this fork can replace. Only a replay on this node shows that.
       if (active !== undefined && workflowId === target.workflowId)
         await parts.engine.runStatus.inspect(active);
       const source = foundRun(parts.applyLoop.machine, target);
@@ -117,7 +125,8 @@ export async function forkRun(
       const timeoutMs = bounds.timeoutMs - (parts.scheduler.now() - from);
       const newest = parts.applyLoop.machine.findRun(workflowId);
       if (workflowId === source.workflowId && newest && asReplaced(newest, parts) !== newest) {
-        // The plan is not refused, so the blocked fork may go. Its end shows which attempts were in flight, so the plan is made again.
+        // A blocked fork is terminated only once its replacement has a valid plan. Its end records which attempts were in flight, which the
+        // plan depends on, so the loop plans again.
         const reason = "it was blocked, and the next fork replaces it";
         const call = { workflowId, runNumber: newest.runNumber, reason, isReplaced: true };
         // The caller's request id belongs to the fork, so the termination gets its own.
@@ -126,7 +135,7 @@ export async function forkRun(
         continue;
       }
       const forked = await proposeFork(context, { ...prepared, command }, { ...bounds, timeoutMs });
-      // Number 0 stands for a stale plan. The deadline of the proposal ends the loop.
+      // Run number 0 means that a related run has changed since the plan. The call's timeout bounds these retries.
       if (forked.runNumber === 0) continue;
       logRepeats(prepared.command, parts.logger);
       return forked;
@@ -139,14 +148,17 @@ export async function forkRun(
 
 type Request = ForkRequest & { readonly failure?: string | undefined };
 
-/** With `afterFailure`, `from` names the failure that a fork without `from` would have to find. */
+/**
+ * If the caller passes `afterFailure` and a key in `from`, the key names the failed operation and not the fork point. The fork is then
+ * planned as a repair of that failure, which the planner cannot find if the function caught it and threw another error.
+ */
 function withNamedFailure(request: ForkRequest): Request {
   const { from, afterFailure } = request;
   const isNamed = typeof from === "string" && afterFailure !== undefined;
   return isNamed ? { ...request, from: null, failure: from } : request;
 }
 
-/** Logs what may happen twice. */
+/** Warns of the steps and children whose external effects the fork may cause a second time. */
 function logRepeats({ workflowId, start }: RunFork, logger: Logger): void {
   const { newKeys = [], restartedChildren = [] } = start.forkedFrom.inherited ?? {};
   const warn = (keys: readonly string[], message: string): void => {
@@ -161,19 +173,19 @@ function logRepeats({ workflowId, start }: RunFork, logger: Logger): void {
 
 const LOGGED_KEYS_MAX = 20;
 
-/** What a fork would do, by operation key. */
+/** The preview of a fork, which shows an operator what would run again. The lists contain operation keys. */
 export interface ForkRepeats extends Pick<ForkPlan, "openChildren" | "afterFailure" | "caught"> {
-  /** The children that may start over and repeat steps, if the caller has not chosen that. */
+  /** The children that may start over and repeat their steps. Empty if the caller has passed `children`, and so needs no warning. */
   readonly restartedChildren: readonly string[];
   /** The steps that failed or did not end, and run again under a new idempotency key. */
   readonly newKeys: readonly string[];
-  /** The compensations that have failed, and that it does not retry. */
+  /** The compensations that have failed, and that the fork does not retry. */
   readonly owed: readonly string[];
-  /** The completed steps and accepted calls that it makes again. */
+  /** The completed steps, and the accepted calls to other runs, that the fork makes again. */
   readonly repeated: readonly string[];
-  /** True if the end of the run has started an `onFailure` workflow. */
+  /** True if the source's end has started an `onFailure` workflow, which may already have dealt with the failure. */
   readonly isHandled: boolean;
-  /** The choice that the forks of its children get. */
+  /** The `afterFailure` option that the forks of resumed children would get. Undefined while a member is too old to pass it on. */
   readonly forChildren: ForkRequest["afterFailure"];
 }
 
@@ -183,7 +195,7 @@ export async function previewFork(
   asked: ForkRequest,
   parts: GroupParts,
 ): Promise<ForkRepeats> {
-  // This node knows that a fork is blocked once it has replayed it.
+  // A running source may be a blocked fork, which can be replaced. Only a replay on this node shows that.
   if (run.status === "running") await parts.engine.runStatus.inspect(run);
   const request = withNamedFailure(asked);
   const workflowId = request.workflowId ?? run.workflowId;
@@ -235,7 +247,10 @@ export async function childFork(
   return forkAt(prepared, Math.max(level, LEVELS.forkInheritance));
 }
 
-/** Returns the updates that a fork has taken over under a new id, because their callers had their results. */
+/**
+ * If the source is itself a fork, returns its updates that an earlier run had already answered. Apply gave each of them a request id
+ * `mixed` with the fork's run id, so mixing again leads to the original request.
+ */
 function answeredUpdates(
   { workflowId, runId }: RunView,
   { start, events }: Pick<PlannedFork, "start" | "events">,
@@ -256,13 +271,16 @@ interface PreparedFork {
   readonly command: RunFork;
   readonly events: readonly EventSummary[];
   readonly plan: ForkPlan;
-  /** False if a fork without an inheritance would repeat no effect either. */
+  /**
+   * True if the fork would be wrong without its inheritance, for example by repeating a step. While a member is too old for inheritances,
+   * such a fork is refused; any other is sent without.
+   */
   readonly needsInheritance: boolean;
-  /** True if the fork takes over nothing that depends on the run's replay rules. */
+  /** True if the fork copies no event and keeps no outcome, so it can use the newest replay rules instead of the source's. */
   readonly isFresh: boolean;
 }
 
-/** A fork with its source and its plan. */
+/** The inputs from which the RunFork is built. `run`, `start` and `events` are the source's; `runId` is the fork's. */
 interface PlannedFork {
   readonly run: RunView;
   readonly start: RunStart;
@@ -284,9 +302,10 @@ async function prepareFork(
   const { status } = isSuccessor ? asReplaced(run, parts) : run;
   const all = status === run.status ? read : [...read, terminationAt(read.length)];
   const events = rulesOf(start.rules).recordsCalls ? all : withGuessedFacts(all, start);
-  // The retry of a compensation keeps what came after it, as a fork without `from` does.
+  // A `from` that names an unfinished compensation asks to retry it. That is a repair, so it keeps later outcomes as if `from` were unset.
   const isInHistory = owedCompensations(events).some(({ key }) => key === asked.from);
-  // A fork that was stopped before it had retried one still owes it, and gets there by default.
+  // A source that is itself a fork may have been stopped before it retried the compensation. The key is then only in `run.owed`, and a fork
+  // without `from` reaches it.
   const isRetry = isInHistory || run.owed?.some((key) => key === asked.from) === true;
   if (isRetry && !isInHistory && status !== "terminated" && status !== "timedOut") {
     const unclear = `it ended without reaching ${asked.from}, which can only be undone by hand and dismissed`;
@@ -302,7 +321,8 @@ async function prepareFork(
   );
   const answeredBefore = answeredUpdates(run, { start, events }, parts);
   const checks = start.forkedFrom?.inherited?.checks;
-  // Older runs owe nothing, so their dismissal says nothing of their compensations.
+  // The planner takes a dismissal to mean that failed compensations may have been done by hand. Runs of older replay rules never owe
+  // compensations, so their dismissal does not mean that.
   const dismissedAt = rulesOf(start.rules).recordsCalls ? run.dismissedAt : undefined;
   const source = {
     ...run,
@@ -408,7 +428,7 @@ function proposeFork(
   return activeTracing(logger)?.clientStart(start, origin, fork) ?? fork(undefined);
 }
 
-/** Returns the command for a level. What only improves the fork is left out while a member is older. */
+/** Adapts the command to the level that all members support, by leaving out the newer fields that the fork can do without. */
 function forkAt(
   { command, events, needsInheritance, isFresh }: PreparedFork,
   knownLevel: number,
@@ -416,10 +436,11 @@ function forkAt(
   if (knownLevel < LEVELS.forkRelatives) command = { ...command, relatives: undefined };
   if (knownLevel < LEVELS.forkKeys) command = withoutKeyLists(command);
   const { kept, openChildren = [] } = command;
-  // Copied and kept events need the rules under which they were made.
+  // Copied and kept events replay only under the source's rules, so only a fork without any gets the newest rules.
   const start = isFresh ? { ...command.start, rules: rulesAt(knownLevel) } : command.start;
   const forkedFrom = { ...start.forkedFrom, keepsIds: true };
-  // Guesses about the old calls must not pass for records under newer rules.
+  // The fork's run-time checks compare its calls with the source's. If the source's rules did not record calls, the checks rest on guesses.
+  // A fork under newer rules would take those for exact, so it gets no checks.
   const isGuessed = rulesOf(start.rules).recordsCalls !== rulesOf(command.start.rules).recordsCalls;
   if (knownLevel >= LEVELS.forkChecks && !isGuessed)
     return { ...command, start: { ...start, forkedFrom } };
@@ -434,7 +455,7 @@ function forkAt(
   const plain = { ...forkedFrom, inherited: undefined };
   if (knownLevel >= LEVELS.nestedStart)
     return { ...command, start: { ...start, forkedFrom: plain } };
-  // A child that has reported its cancellation stays cancelled.
+  // Members this old cannot adopt children. So where the source has a child's end, which is a cancellation, the fork keeps that end.
   const open = new Set(openChildren);
   const ends = events.filter(({ type, key }) => type === "ChildEnded" && open.delete(key));
   return {
@@ -503,7 +524,8 @@ function inheritance(planned: PlannedFork): ForkInheritance {
   const taken = [...events.slice(0, plan.place), ...plan.kept];
   const carried = new Set(taken.map(({ key }) => key));
   const undoing = new Set(taken.filter(isCompensation).map(sagaOf));
-  // The markers that a blocked fork has answered are still new to the results that it keeps.
+  // The fork's checks watch markers that are not in `patched`, because a new branch may redo the work of a kept result. If the source is a
+  // blocked fork, the results that it kept predate the markers that it answered, so its copied markers are left out.
   const marked = wasStopped({ events, checks: before?.checks }) ? later : events;
   const links = {
     linkedRuns: isLinked ? [...(before?.linkedRuns ?? []), run.runNumber] : [],
@@ -525,7 +547,7 @@ function inheritance(planned: PlannedFork): ForkInheritance {
     ],
   };
   if (!isDefault) return { ...links, keyOwners: [], interrupted: [], startedBefore: 0 };
-  // Without its signals a key may mean another step.
+  // A fork that drops messages may take another path, on which an operation key names another step. So it reuses no idempotency keys.
   const keepsKeys = isSuccessor && (request.keepSignals || !later.some(isMessage));
   const owners =
     before?.keyOwners[0]?.path === "" ? before.keyOwners : [{ path: "", runId: run.runId }];
@@ -553,8 +575,9 @@ function inheritance(planned: PlannedFork): ForkInheritance {
 }
 
 /**
- * Returns the fork's event before which it assumes that a pending step has started; 0 where the run has recorded which have. It has not
- * under rules 1, while it runs, or for the steps of a scope that timed out.
+ * Returns the seq before which the fork must assume that a step that it calls has already started in the source. Returns 0 if the source's
+ * end lists its started steps, so that nothing need be assumed. That list is missing under older replay rules and while the source runs,
+ * and it lacks the steps of a scope that timed out.
  */
 function startedBefore(planned: PlannedFork): number {
   const { run, start, events, plan } = planned;
@@ -563,16 +586,19 @@ function startedBefore(planned: PlannedFork): number {
   return isRecorded && !isTimeout ? 0 : pendingBefore(planned);
 }
 
-/** Returns the test whether a step of a fork was pending when the run before it ended, and has the idempotency key of that run. */
+/**
+ * For a source that is itself a fork, returns a test for the steps that its own source may have started under the same idempotency key.
+ * Such an attempt has left no event, but may have taken effect.
+ */
 function pendingInOldRun({ runId }: RunView, { forkedFrom }: RunStart): ForkSource["wasPending"] {
   const { keyOwners = [], pendingBefore: before = 0 } = forkedFrom?.inherited ?? {};
   const ownerOf = keyOwnerIn(keyOwners);
   return ({ key, after }) => after < before && Buffer.compare(ownerOf(key) ?? runId, runId) !== 0;
 }
 
-/** Returns the fork's event before which the function calls the steps that the old run may have started. */
+/** Returns a seq of the fork's history. A step that the function calls before consuming that event may have started in the source. */
 function pendingBefore({ run: { status }, events, plan: { place, kept } }: PlannedFork): number {
-  // No step starts while a run is paused, or in the turn in which its function throws.
+  // No step starts while a run is paused, or in the turn in which its function throws, so the steps called then are excluded.
   const pause = events.findLast(({ type }) => type === "Pause" || type === "Resume");
   if (pause?.type === "Pause" && pause.seq < place) return pause.seq;
   if (status === "failed" && place === events.length - 1) return place - 1;
@@ -623,18 +649,19 @@ function startAgain(
  * admission from a queue, if that event is copied.
  */
 function delayIn(copied: readonly EventSummary[], start: RunStart): number | undefined {
-  // An Admit may also be that of a queued fork, whose function had been called before.
+  // Check this first: a source that is a queued fork has an Admit in mid-history, which is not the event that called its function.
   if (startsImmediately(start)) return undefined;
   const isLater = copied.some(({ type, key }) => key === START_KEY || type === "Admit");
-  // The length of the delay no longer matters.
+  // Any positive delay will do, because the copied event ends it.
   return isLater ? (start.startDelayMs ?? 1) : undefined;
 }
 
-/** Returns the runs that seeded the function's random numbers before the fork point. */
+/** Returns the run ids that seed the function's random numbers up to the fork point, so that the replay draws the source's values. */
 function seedsOf({ plan: { place, keepsLastTurn }, start }: PlannedFork): EarlierSeed[] {
   const { runId, forkedFrom } = start;
   if (place === 1 && !keepsLastTurn) return [];
-  // The turn that called the failed step keeps its values, which a service may have seen. That turn ends at the fork's Resume.
+  // With `keepsLastTurn`, the turn that called the failed step also draws the source's values, because a service may have seen them. That
+  // turn lasts until the Resume event that apply inserts at the fork point.
   const copiedThrough = keepsLastTurn && place > 1 ? place : place - 1;
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
   const next = forkedFrom?.dice[earlier.length] ?? { runId };

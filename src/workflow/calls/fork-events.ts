@@ -1,4 +1,7 @@
-/** What the planning of a fork needs to know about each event of a history. */
+/**
+ * Reduces each event of a source's history to the facts that the planning of a fork needs. A *call* here is a step, or a call to another
+ * run (a Sent event), such as the start of a child.
+ */
 
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import type { RunView } from "../../machine/machine.ts";
@@ -17,26 +20,30 @@ import { invariant } from "../../util/assert.ts";
 import { answerOf, isPatchKey } from "../execution/patches.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** The parts of an event that a fork needs. */
+/** An event without its payload, in one shape for all event types, so that the planner can filter and compare events. */
 export interface EventSummary {
   readonly seq: number;
   readonly type: Command["type"];
   /** Operation key; empty if it has none. */
   readonly key: string;
   readonly isStep: boolean;
-  /** True for an outcome that an earlier run made, and this one has kept. */
+  /** True for an outcome that an earlier run produced, and that this run, being a fork, has kept. */
   readonly isForeign: boolean;
-  /** As in `CallFacts`. Without facts, it counts as made after the event before it, and follows nothing. */
+  /**
+   * `after`, `follows` and `seenThrough` are seqs that place the call in the function: the last event consumed, the previous call of its
+   * branch, and the last event whose failure can have led to it (`CallFacts`). If they are not recorded, `follows` is null and the others
+   * are the previous event.
+   */
   readonly after: number;
   readonly follows: number | null;
   readonly seenThrough: number;
-  /** Null unless it is a compensation. */
+  /** For a compensation, the keys of the steps that it undoes, or an `UNDOES_` constant if they are unknown. Null for other events. */
   readonly undoes: readonly string[] | null;
   readonly isGate: boolean;
   readonly afterFailure: AfterFailure | undefined;
   /** Keys of the operations whose errors ended the run; empty for other events, and if they are not recorded. */
   readonly failedBy: readonly string[];
-  /** Machine time in ms. Only guesses use it. */
+  /** Machine time in ms, from which fork-guesses.ts estimates the order of calls in histories that do not record it. */
   readonly time: number;
   /** When the step was called, or else when the attempt that this event ends started; equal to `time` if unknown. */
   readonly startedAt: number;
@@ -44,34 +51,33 @@ export interface EventSummary {
   readonly failure: Failure | null;
   /** Number of the attempt that this event ends with a failure; 0 if there is none, or it is not recorded. */
   readonly attempt: number;
-  /** True for a failure of a step after which its effect may stand. */
+  /** True if a step failed without its service's answer, as at a timeout. It may have taken effect, so it must keep its idempotency key. */
   readonly isUnanswered: boolean;
-  /** True for a failed attempt with a heartbeat, which the next attempt gets. */
+  /** True for a failed attempt that left heartbeat details. The fork must copy this event for the next attempt to get them. */
   readonly hasHeartbeat: boolean;
   /** Status of an ended child, outcome of a call to another run, "patched" for a marker that was true, or "refused" for a validator that threw; otherwise null. */
   readonly outcome: string | null;
   /** Name of a signal or an update; otherwise empty. */
   readonly name: string;
-  /** Identifies an update and its answer; otherwise empty. */
+  /** The request id of an Update or UpdateCompleted as a string, which pairs the two events; otherwise empty. */
   readonly request: string;
   /** The request id of an update; otherwise null. */
   readonly updateId: Uint8Array | null;
   /** The request id of a signal with a `signalId`; otherwise null. */
   readonly signalId: Uint8Array | null;
-  /** The run that made the event; undefined for what was sent to it. */
+  /** Id of the run that produced the event, which in a fork may be an earlier run. Undefined for events from outside, such as signals. */
   readonly runId: Uint8Array | undefined;
-  /** The last command of a child that ended without a result; otherwise null. */
+  /** The command that ended a child that did not complete, which has the child's workflow id and error; otherwise null. */
   readonly childEnd: Command | null;
 }
 
-/** Matches the key of a step. */
 const STEP: RegExp = /(?:^|\/)step:[^/]*$/;
-/** Matches the key of a validator's verdict on an update. */
+/** Matches the key of the checkpoint that records whether a validator accepted an update. A value other than undefined is a refusal. */
 const VERDICT = /^condition:[^/]*$/;
 const GIVEN_UP = "givenUp";
 const ACCEPTED: ReadonlySet<string | null> = new Set(["started", "existing", "done"]);
 
-/** Summarizes an event. */
+/** Summarizes an event. `isForeign` says that the run is a fork, and has kept the event from an earlier run. */
 export function summarize(
   { seq, machineTime: time, command }: RunEvent,
   isForeign = false,
@@ -80,7 +86,7 @@ export function summarize(
   const key = "key" in command ? command.key : "";
   const hasFacts = type === "Checkpoint" || type === "StepAttemptFailed" || type === "Sent";
   const facts = hasFacts ? command.call : undefined;
-  // The positions of a kept outcome are those of another history.
+  // The seqs in a kept outcome refer to the history of the run that produced it, so they are ignored here.
   const own = isForeign ? undefined : facts;
   const tookMs = "tookMs" in command ? (command.tookMs ?? 0) : 0;
   const isUpdate = command.type === "Update" || command.type === "UpdateCompleted";
@@ -115,7 +121,7 @@ export function summarize(
   };
 }
 
-/** Returns the event that would terminate a run. */
+/** Makes up a Terminate event, so that the replacement of a blocked fork can be planned before that fork is really terminated. */
 export function terminationAt(seq: number): EventSummary {
   const command = {
     type: "Terminate",
@@ -166,12 +172,12 @@ function failureIn(command: Command): Failure | null {
   }
 }
 
-/** True for what a caller sends to a run. */
+/** True for an event that a caller has sent to the run. Unlike a step's outcome, a fork cannot produce it again. */
 export function isMessage({ type }: EventSummary): boolean {
   return type === "Signal" || type === "Update" || type === "PromiseSettled";
 }
 
-/** True for a step that succeeded, and for a call that another run accepted. */
+/** True if the event records a change outside the run: a step that succeeded, or a call that another run accepted. */
 export function isEffect({ type, isStep, failure, outcome }: EventSummary): boolean {
   if (type === "Sent") return ACCEPTED.has(outcome);
   return type === "Checkpoint" && failure === null && isStep;
@@ -205,13 +211,16 @@ export function nameOf(key: string): string {
   return key.slice(key.indexOf(":", key.lastIndexOf("/") + 1) + 1, key.lastIndexOf("#"));
 }
 
-/** True if two errors read the same. */
+/** Compares errors by name, message and code, because stored errors have no identity. Null equals nothing. */
 export function isSameFailure(one: Failure | null, other: Failure | null): boolean {
   if (one === null || other === null) return false;
   return one.name === other.name && one.message === other.message && one.code === other.code;
 }
 
-/** Goes back from the failure at `seq` over the matching failures before it, as long as the function called nothing else after them. */
+/**
+ * Returns the seq of the first of the matching failures that happened in parallel with the failure at `seq`. The search goes backwards, and
+ * stops at an event after which the function made another call, because the function got past that event.
+ */
 export function firstOfParallel(
   events: readonly EventSummary[],
   seq: number,
@@ -247,11 +256,11 @@ export async function readSourceHistory(
   while (events.length < historyLength) {
     const page = await reader.events(run, events.length);
     const [first] = page.events;
-    // The run has been deleted meanwhile, or is being deleted.
+    // Events are missing only if the run's deletion has begun since it was looked up.
     if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
     for (const event of page.events) {
       const { command } = event;
-      // Each start that arrived before the function was called replaced input, metadata and trace.
+      // A debounced run has several RunStart events. Each later one replaced the input, metadata and trace, so they are merged.
       if (command.type === "RunStart") {
         const first: RunStart = start ?? command;
         start = { ...joinedStart(first, command), input: command.input };

@@ -1,7 +1,12 @@
 /**
- * A fork must take the path of the old run again, or it gives kept results to the wrong calls. It gets its kept messages at once, and its
- * steps take other times. This file finds the histories in which that is known to be unsafe, and describes the old path for the checks that
- * the fork makes while it runs.
+ * Operation keys count calls, so a fork must take the path of its source, or it gives kept results to the wrong calls. It may stray because
+ * it gets its kept messages at once, and because its steps take other times. There are two defences:
+ * - `unclearPath` finds the histories in which that is known to be unsafe, so that the fork is refused.
+ * - `checksOf` describes the source's path. The running fork compares its calls with these *checks*, and is blocked at a mismatch
+ *   (execution/fork-check.ts). The next fork then terminates and replaces it.
+ *
+ * An *old call* is a step of the source, or its call to another run. It *follows* the previous call of its branch, and its *fate* says
+ * whether the fork keeps its result or makes it again. An *effect* here is a call that succeeded. A *round* is one iteration of a loop.
  */
 import { GRAPH_SIGNALS } from "../../model/base/names.ts";
 import { scopeOfKey } from "../../model/base/operation-key.ts";
@@ -20,7 +25,7 @@ import {
 } from "./fork-events.ts";
 
 /**
- * Returns why the fork may take another path; null if it does not.
+ * Returns why the fork may take another path than its source, as text for the refusal; null if no reason is known.
  * @param later The events from the fork point on.
  * @param retried A compensation that runs again.
  */
@@ -35,7 +40,7 @@ export function unclearPath(
   const undone = retried ?? retraced.find((event) => isEffect(event) && !isKept.has(event));
   if (undone === undefined) return null;
   const messages = kept.filter((event) => isMessage(event) && event.seq > undone.seq);
-  // The old run accepted these in a state that the fork has not reached when it gets them.
+  // The source accepted these messages after `undone`. The fork would get them before it has repeated that step, in another state.
   const early = messages.find(({ type, name }) => type === "Update" || GRAPH_SIGNALS.has(name));
   if (early !== undefined) return `${describe(early)} came after ${undone.key}, which runs again`;
   const effects = kept.filter(isEffect);
@@ -48,7 +53,10 @@ export function unclearPath(
   return key === null ? null : `the result of ${key} could go to another call with that name`;
 }
 
-/** Returns the key of a kept effect that has a namesake in its scope, and that followed parallel steps of which one runs again. */
+/**
+ * Returns the key of a kept result that could go to the wrong call; null if there is none. Calls with one name are numbered in the order in
+ * which they are made. If they come after parallel steps of which one runs again, that order may change in the fork.
+ */
 function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): string | null {
   const calls = events.filter(({ type }) => type === "Checkpoint" || type === "Sent");
   const baseOf = ({ key }: EventSummary): string => key.slice(0, key.lastIndexOf("#"));
@@ -58,7 +66,7 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
     if (group === undefined) namesakes.set(baseOf(call), [call]);
     else group.push(call);
   }
-  /** By scope: the seq at which the first of two parallel steps in it ended. */
+  /** Caches `racedAt` by scope. */
   const raced = new Map<string, number>();
   for (const group of namesakes.values()) {
     const effect = group.find((call) => kept.has(call) && isEffect(call));
@@ -71,7 +79,7 @@ function swappable(events: readonly EventSummary[], kept: Set<EventSummary>): st
   return null;
 }
 
-/** Returns the seq at which a step of the scope first ended beside another, where one of the two was undone; Infinity if none did. */
+/** Finds the first two parallel steps of a scope that are not both kept. Returns the seq at which the earlier ended, or else Infinity. */
 function racedAt(calls: readonly EventSummary[], scope: string, kept: Set<EventSummary>): number {
   const steps = calls.filter((call) => isEffect(call) && call.key.startsWith(scope));
   const first = steps.find((one, at) => {
@@ -85,21 +93,24 @@ function describe({ type, name, key }: EventSummary): string {
   return name === "" ? `the settlement of ${key}` : `${type.toLowerCase()} ${JSON.stringify(name)}`;
 }
 
-/** A history, and the checks of its run if that is a fork. */
+/** The source's history. It has `checks` if the source is itself a fork. */
 interface OldRun {
   readonly events: readonly EventSummary[];
   readonly checks?: ForkChecks | undefined;
 }
 
-/** An old call that names the one it follows by its key. */
+/** An old call whose `follows` is a key instead of an object, so that calls can be collected in any order. */
 type Link = Omit<OldCall, "follows"> & { readonly follows: string | null };
 
-/** Returns the keys of the old calls of a fork that may have been blocked. Its own calls of these keys may be other calls, so the old ones count. */
+/**
+ * If the source is a fork that may have been blocked, returns the keys in its checks. It may have strayed and used those keys for other
+ * calls, so for them its checks are trusted instead of its history.
+ */
 function unsettledKeys(run: OldRun): Set<string> {
   return new Set(wasStopped(run) ? run.checks?.calls.map(({ key }) => key) : []);
 }
 
-/** Returns the calls of a run and of the runs before it, by key. */
+/** Returns the old calls by key: those in the source's history and, if it is a fork, those in its checks. */
 function linksOf(run: OldRun): Map<string, Link> {
   const { events, checks } = run;
   const unsettled = unsettledKeys(run);
@@ -115,7 +126,7 @@ function linksOf(run: OldRun): Map<string, Link> {
     const isCall = before?.type === "Checkpoint" || before?.type === "Sent";
     links.set(key, {
       key,
-      // The later rounds of a step that failed in an earlier run may still be ahead.
+      // A failure in an earlier run stays on record, because the checks must still keep the fork from skipping that step's later rounds.
       fate: links.get(key)?.fate === "failed" ? "failed" : "other",
       follows: follows === 0 ? START_CALL : isCall ? before.key : null,
       waitedFor: isWait ? turn.key : "",
@@ -124,7 +135,10 @@ function linksOf(run: OldRun): Map<string, Link> {
   return links;
 }
 
-/** Returns the keys of the results from after an earlier failure that a fork has kept, and had not passed when it failed itself. */
+/**
+ * A source that is itself a fork may have kept results of calls made after the earlier run's failure. Returns the keys of those that it had
+ * not reached when it failed at `failedAt`: they come after this failure too, so the `afterFailure` option applies to them again.
+ */
 export function unreachedAfterFailure(run: OldRun, failedAt: number): Set<string> {
   const calls = run.checks?.calls ?? [];
   const unreached = new Set(
@@ -142,7 +156,7 @@ export function unreachedAfterFailure(run: OldRun, failedAt: number): Set<string
   return unreached;
 }
 
-/** What a plan says about the calls of the old run. */
+/** The parts of a fork's plan that decide the fates of the old calls. `place` is the fork point. */
 interface CallFates {
   readonly place: number;
   readonly kept: readonly EventSummary[];
@@ -153,12 +167,15 @@ interface CallFates {
   readonly failedKey: string;
 }
 
-/** True for a fork with checks that was terminated, as one that is blocked is by the next. */
+/** True if the source may be a fork that its checks blocked. A history does not record a block, only the termination that follows it. */
 export function wasStopped({ events, checks }: OldRun): boolean {
   return checks !== undefined && events.at(-1)?.type === "Terminate";
 }
 
-/** Returns the old calls whose effects stand or that failed, with those that they follow. Undefined if no effect stands. */
+/**
+ * Builds the fork's checks: the old calls that are kept or have failed, and the calls that they follow. Returns undefined if no result is
+ * kept and no outcome is unknown, because a call under the wrong key is then harmless.
+ */
 export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   const { place, isChosen } = plan;
   const isKept = new Set(plan.kept);
@@ -167,14 +184,14 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
   for (const { key, fate } of links.values()) if (fate === "failed") fates.set(key, fate);
   for (const event of run.events) {
     const { seq, key, type } = event;
-    // Compensations run in the order of their saga, whatever its branches do.
+    // Compensations need no check: their saga fixes their order, whatever its branches do.
     if (!links.has(key) || isCompensation(event) || event.isGate) continue;
     const isInFork = seq < place ? event.isForeign : isKept.has(event);
     if (isInFork && type !== "ChildEnded") fates.set(key, "kept");
     else if (seq >= place && isEffect(event) && event.afterFailure === "repeat")
       fates.set(key, "repeated");
     else if (seq >= place && !isInFork && hasFailed(event))
-      // A child that has failed keeps its start if the fork adopts it.
+      // A failed child whose start is kept is adopted with its work so far, so no other call may take its key.
       fates.set(key, type === "ChildEnded" && fates.get(key) === "kept" ? "unknown" : "failed");
   }
   for (const key of plan.unknown) fates.set(key, "unknown");
@@ -191,7 +208,7 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
       .filter(isOwn)
       .map(({ key }) => key),
   );
-  // The checks need to know whether a name occurs more than once.
+  // The checks are more lenient with a name that occurs once, so two calls of each name are included to show that it repeats.
   const shapes = new Map<string, number>();
   for (const { key } of links.values()) {
     const count = shapes.get(shapeOf(key)) ?? 0;
@@ -204,7 +221,7 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
     let key: string | null = first;
     for (; key !== null && !calls.has(key) && !chain.has(key); ) {
       chain.add(key);
-      // The fork passes the copied events as they are.
+      // The chain can end at a copied call, because the fork replays copied events in their order and cannot stray there.
       key = isCopied.has(key) ? null : (links.get(key)?.follows ?? null);
     }
     let follows = calls.get(key ?? "") ?? null;
@@ -214,7 +231,7 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
       calls.set(one, follows);
     }
   }
-  // A person who has seen the fork blocked, and chooses again, lets the loops go on.
+  // An operator who replaces a blocked fork with an explicit `afterFailure` or `from` accepts that loops have more rounds.
   const pastEnds = isChosen && wasStopped(run) ? [] : pastEndsOf(run, links, plan);
   const turns = run.events.filter(({ follows, after }) => follows !== null && after < place);
   const passedThrough = turns.reduce((last, { after }) => Math.max(last, after), 0);
@@ -222,8 +239,8 @@ export function checksOf(run: OldRun, plan: CallFates): ForkChecks | undefined {
 }
 
 /**
- * Finds the loops and maps that ran to their end after the failure, and returns the key or scope of the round after the last. A fork that
- * gets there makes more calls than the old run did. That may be new items at the end, or an item or a call that has shifted the others.
+ * Finds the loops and maps that ran to their end after the failure, and returns for each the key or scope that one more round would have. A
+ * fork that gets there is blocked: the extra round may be a new item at the end, but an inserted item may also have shifted the keys.
  */
 function pastEndsOf(run: OldRun, links: ReadonlyMap<string, Link>, plan: CallFates): string[] {
   const failed = plan.failedKey.split("/");
@@ -232,7 +249,7 @@ function pastEndsOf(run: OldRun, links: ReadonlyMap<string, Link>, plan: CallFat
     const round = parts.slice(0, parts.findIndex((part, at) => part !== failed[at]) + 1).join("/");
     return round.slice(0, round.lastIndexOf("#") + 1);
   };
-  // A loop beside the branch that ended the run may have been cut off.
+  // Only loops on the branch of the run's last call are known to be over. The run's end may have cut off a loop on another branch.
   const over = new Set(run.checks?.pastEnds.map((end) => end.slice(0, end.lastIndexOf("#") + 1)));
   const path = new Set<Link | undefined>([
     links.get(run.events.findLast(({ key }) => links.has(key))?.key ?? ""),
@@ -250,7 +267,7 @@ function pastEndsOf(run: OldRun, links: ReadonlyMap<string, Link>, plan: CallFat
         lasts.set(counter, { count, hasFailed: hasFailed(event) });
     }
   }
-  // So may one whose last round failed.
+  // A loop whose last round failed may have been cut off by that failure, so the fork may add rounds to it.
   return [...lasts].flatMap(([counter, last]) =>
     last.hasFailed ? [] : `${counter}${last.count + 1}`,
   );

@@ -1,11 +1,25 @@
 /**
- * Decides from a run's history where its fork resumes, and what the fork keeps of the events after that point. It does no I/O.
+ * Plans a fork from its source's history, without I/O. The *fork point* (`place`) is the seq of the first event that is not copied. The
+ * caller can name it with `from`; otherwise it lies before the first operation that failed or was undone. An *effect* in this file is a
+ * step that succeeded, or a call that another run accepted.
  *
- * Invariant: without `from`, a fork repeats no effect that stands and relies on none that a compensation has undone. Where the history
- * cannot tell them apart, the fork is refused.
+ * 1. On the called node, `planFork` chooses the fork point, the later events that are kept, and the steps that get new idempotency keys.
+ * 2. A RunFork names those events, and apply copies them (machine/forks.ts), unless the plan is stale (fork-relatives.ts).
+ * 3. On each node, a kept outcome waits until the fork's function creates an operation with its key (execution/fork-memory.ts).
+ * 4. Keys only count calls, so the fork is blocked if that seems to be another call than in the source (execution/fork-check.ts).
  *
- * The fork point is the seq of the first event that is not copied. Later events that are kept settle the operation with their key,
- * whenever the fork's function creates it (execution/fork-memory.ts), if that is the same call (execution/fork-check.ts).
+ * For example, a loop checks and pays two people, and the first check fails:
+ *
+ *     source                             fork
+ *     0 RunStart                         0 RunStart
+ *     1 check#0 failed  <- fork point    1 check#1 ok   kept
+ *     2 check#1 ok                       2 pay#0 ok     kept
+ *     3 pay#0 ok                         3 check#0 ok   run again
+ *     4 RunFail                            blocked: pay#0 now means the first person, but its result is the second's
+ *
+ * Invariant: without `from`, a fork repeats no effect that still stands, and relies on none that a compensation has undone. Where the
+ * history cannot tell them apart, or its path is known to be unsafe (fork-path.ts), the fork is refused. Forks are frozen: a new corner
+ * case is refused too, not handled (docs/internals/adr/0012-forks-are-frozen.md).
  */
 
 import type { ForkRequest } from "../../api/service.ts";
@@ -29,51 +43,68 @@ import { guessFailure } from "./fork-guesses.ts";
 import { checksOf, unclearPath, unreachedAfterFailure } from "./fork-path.ts";
 import { redoOf, sagaOf, type UndoneSaga, undoneSagas } from "./fork-undo.ts";
 
-/** The run that is forked. */
+/** The run that is forked, with the facts from other runs that the plan needs. It may itself be a fork. */
 export interface ForkSource {
   readonly workflowId: string;
   readonly status: RunStatusName;
   readonly events: readonly EventSummary[];
   /** Seq of the last event that the run, if it is a fork, has copied; otherwise 0. */
   readonly copiedThrough: number;
-  /** Keys of the children that were forked after they had failed. */
+  /** Keys of the children that were forked after they had failed. The fork waits for those forks instead of starting the children again. */
   readonly repaired: ReadonlySet<string>;
-  /** The updates whose callers have their results from an earlier run. No fork drops them. */
+  /** The updates that an earlier run has answered. The fork must not drop them, because their callers rely on those answers. */
   readonly answeredBefore: ReadonlySet<string>;
-  /** Keys of the steps whose attempts were in flight at its end. */
+  /** Keys of the steps that had an attempt in flight when the source ended, and so may have taken effect. */
   readonly startedSteps?: readonly string[] | undefined;
-  /** Set if an operator has settled the compensations that it owed. */
+  /** Set if an operator has dismissed the source. Its failed compensations may then have been done by hand, so retrying them is unsafe. */
   readonly dismissedAt?: number | undefined;
-  /** Its own checks, if it is a fork. */
+  /** If the source is a fork: the calls of earlier runs that it was compared with. They are carried into the new fork's checks. */
   readonly checks?: ForkChecks | undefined;
-  /** The steps whose idempotency keys it has kept, if it is a fork. */
+  /** If the source is a fork: the `keptKeys` of its own plan. Those steps keep their idempotency keys until they succeed. */
   readonly keptKeys?: readonly string[] | undefined;
-  /** If it is a fork: true for an event of a step that the run before it may have started. */
+  /** If the source is a fork: true for an event of a step that the run before it may have started without recording an attempt. */
   readonly wasPending?: ((event: EventSummary) => boolean) | undefined;
 }
 
-/** Where a fork resumes, and with what. */
+/** The fork point, and what the fork takes over from after it. */
 export interface ForkPlan {
   readonly place: number;
   /** The events from `place` on that the fork receives. */
   readonly kept: readonly EventSummary[];
   /** Keys of the children that the fork adopts. */
   readonly openChildren: readonly string[];
-  /** Keys, and paths of scopes, whose steps failed or were undone. */
+  /**
+   * Keys of the steps, and paths of the scopes, that failed or were undone. They get new idempotency keys, because a service would answer
+   * an old key with its old response.
+   */
   readonly renewed: readonly string[];
-  /** Keys of the steps that may have had their effect, and keep their idempotency keys. */
+  /** Keys of the steps that may have taken effect. They keep their idempotency keys, so that a service recognizes the repeat. */
   readonly keptKeys: readonly string[];
-  /** True if the turn that called the failed step keeps its random values: its attempts are left out, or it may have had its effect. */
+  /**
+   * True if the turn that called the failed step must draw the same random values as in the source, because a service may have seen them.
+   * That is so if the fork point was moved before the step's attempts, or if an attempt got no answer.
+   */
   readonly keepsLastTurn: boolean;
-  /** Keys of the steps that failed before the function threw an error of its own. They fail again in the fork. */
+  /**
+   * Keys of the steps that failed before the function threw an error of its own. Their failures are copied, so the fork does not retry
+   * them.
+   */
   readonly caught: readonly string[];
-  /** Paths of the sagas that the old run began to undo after the fork point, if the fork finishes its clean-up. */
+  /**
+   * If the fork only finishes the source's clean-up: paths of the sagas that the source began to undo after the fork point. The fork keeps
+   * their compensations, so it must not let these sagas complete.
+   */
   readonly undone: readonly string[];
-  /** Key of the last kept effect before the failure. */
+  /**
+   * Key of the last kept effect before the failure. Up to there markers answer as in the source, so that the fork takes the same branches.
+   */
   readonly retracesUntil: string | undefined;
-  /** Keys of the kept results from after the failure whose steps have no `afterFailure`. */
+  /**
+   * Keys of the kept results of calls that were made after the failure, and whose steps have no `afterFailure` option. They may be error
+   * handling, so they are shown to the operator.
+   */
   readonly afterFailure: readonly string[];
-  /** Undefined if the fork has nothing to check. */
+  /** The source's calls, with which the running fork compares its own. Undefined if no result could go to the wrong call. */
   readonly checks: ForkChecks | undefined;
 }
 
@@ -81,31 +112,31 @@ type Choices = Pick<ForkRequest, "from" | "keepSignals" | "children" | "afterFai
   readonly hasSameInput: boolean;
   /** Key of the operation whose failure the fork repairs, if the caller has named it. */
   readonly failure?: string | undefined;
-  /** The lowest fork point before which a turn can keep its random values. */
+  /** The lowest fork point at which `keepsLastTurn` works: 1, or 2 while a member is too old to reuse the random seed of the first turn. */
   readonly placeMin: number;
 };
 
-/** The result of reading the outcomes around a fork point. */
+/** The first stage of a plan: a fork point, and a test for the later outcomes that are kept. `keptEvents` adds the messages. */
 interface Resumption extends Partial<Pick<ForkPlan, "renewed" | "undone" | "afterFailure">> {
   readonly place: number;
   readonly keeps: (event: EventSummary) => boolean;
-  /** Where the run failed, if the fork goes back before that. */
+  /** Seq at which the source failed or stopped; the fork point may be earlier. Unset with `from`, or if the fork finishes a clean-up. */
   readonly failedAt?: number;
-  /** The compensation that `from` names. */
+  /** The last event of the unfinished compensation that the caller has named in `from`, to retry it. */
   readonly retried?: EventSummary;
 }
 
 /** Maximum number of keys that an error lists. */
 const LISTED_KEYS_MAX = 10;
-/** The first value of a variable may come from a step. */
+/** Matches a variable's first assignment. Unlike later ones it may be computed by a step, so a fork keeps it like a step's result. */
 const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
 const IN_UPDATE = /(?:^|\/)update:/;
 const SLEEP = /(?:^|\/)sleep#\d+$/;
 
 /**
- * Plans a fork.
- * @throws {InvalidArgumentError} when the run has no such position.
- * @throws {ForkRefusedError}
+ * Chooses the fork point, the later events to keep, and the steps that get new idempotency keys.
+ * @throws {InvalidArgumentError} when `from` names no position of the run, or is missing although nothing has failed.
+ * @throws {ForkRefusedError} when the fork would be unsafe or too large.
  */
 export function planFork(source: ForkSource, choices: Choices): ForkPlan {
   const { workflowId, events } = source;
@@ -184,14 +215,17 @@ function isFailure(event: EventSummary): boolean {
   );
 }
 
-/** Returns the steps without a result of which an attempt, in this run or one before it, ended without the service's answer. */
+/**
+ * Returns the steps that never succeeded, but had an attempt that ended without the service's answer, in this run or an earlier one. They
+ * keep their idempotency keys: a new key after a charge that went through would charge twice.
+ */
 function unansweredSteps(source: ForkSource): Set<string> {
   const { events, keptKeys = [], copiedThrough, wasPending } = source;
   const steps = new Set(keptKeys);
   const attempts = new Map<string, number>();
   for (const event of events) {
     const { seq, key, attempt, isUnanswered } = event;
-    // An attempt that was lost with its node, or with the run before this one, has no event.
+    // An attempt that was lost with its node leaves only a gap in the attempt numbers. One lost with an earlier run leaves no trace.
     const hasGap = attempt > (attempts.get(key) ?? 0) + 1 || (attempt > 0 && wasPending?.(event));
     if (attempt > 0) attempts.set(key, attempt);
     if (isEffect(event)) steps.delete(key);
@@ -221,16 +255,18 @@ function keptEvents(
   for (const event of events) {
     const { seq, type, key, outcome } = event;
     let isKept = seq < place || keeps(event) || answers.has(event);
-    // Verdicts are keyed by their number, which a dropped update shifts.
+    // The keys of validations count the updates. After a dropped update, a kept refusal would hit the wrong update.
     isKept ||= refusals.has(event) && keepSignals && !hasDroppedUpdate;
     if (!isKept && type === "ChildEnded" && open.has(key)) {
-      // A cancelled child may have been cancelled with its parent, which adoption finds out.
+      // Leaving out a child's end makes the fork adopt the child. That is done to resume it, or if it was cancelled: adoption finds out
+      // whether that was only because of its parent, and then runs it again.
       const isResumed = resumes(source, choices, key) && outcome !== "completed";
       isKept = isRunning || !(isResumed || outcome === "cancelled");
     } else if (!isKept && type === "Update" && cancelled.has(event.request)) {
       hasDroppedUpdate = true;
     } else if (!isKept && isMessage(event)) {
-      // A fork with another input, from the start, or from the settlement itself asks again.
+      // A promise's settlement answers a request that the source made. A fork with another input, from the start, or from the settlement
+      // itself wants a new answer, so it drops the old one.
       const repeatsRequests =
         !choices.hasSameInput || (from !== null && (place === 1 || seq === place));
       isKept = keepSignals && !(type === "PromiseSettled" && repeatsRequests);
@@ -240,7 +276,7 @@ function keptEvents(
     if (type === "Sent" && outcome === "started" && isChildKey(key)) open.add(key);
     else if (type === "ChildEnded") open.delete(key);
     if (seq >= place) kept.push(event);
-    // The steps and the answer of a handler are keyed by the number of its update.
+    // The keys of a handler's steps and answer count the updates. After a dropped update, they would go to the wrong handler call.
     const isShifted = hasDroppedUpdate && IN_UPDATE.test(key);
     if (isEffect(event) ? hasDropped || isShifted : isShifted && answers.get(event) === "later") {
       const unclear = `${key} succeeded after a signal or an update that the fork would drop`;
@@ -251,10 +287,11 @@ function keptEvents(
 }
 
 /**
- * Finds the updates that a cancellation ended. Failed ones after the fork point are left out. Of the
- * others the fork keeps the answer, which stops the handler; but a failed handler that has had an
- * effect must go on. `answers` says where the update of each is. `refusals` are the verdicts that
- * callers were told, so the fork must not validate those updates again.
+ * Finds the updates that the source's cancellation ended. Their callers have been answered, so the fork must not carry them out after all.
+ * The exception is a failed handler that has had an effect, which must finish its work.
+ * - `cancelled`: the requests of those that failed. The fork leaves them out if they came after the fork point.
+ * - `answers`: the answers that the fork keeps, which stops their handlers. Each says whether its update is copied or comes later.
+ * - `refusals`: the validators' refusals. Callers have received those too, so the fork must not validate these updates again.
  */
 function droppedUpdates(
   { events, answeredBefore }: ForkSource,
@@ -269,7 +306,8 @@ function droppedUpdates(
   const acting = events.filter((event) => isEffect(event) || isCompensation(event));
   const begun = new Set(acting.flatMap(({ key }) => pathsAround(key)));
   const copied = new Set(events.slice(0, place).map(({ request }) => request));
-  // A handler must reach its kept outcomes first. In a shielded scope it was never cancelled.
+  // A kept answer stops its handler at once. So it is not kept for a handler that must still reach kept outcomes: those from before the
+  // cancellation, or those in a shielded scope, which was never cancelled.
   const isAhead = ({ seq, key }: EventSummary): boolean =>
     seq < cancelSeq || key.search(IN_UPDATE) > 0;
   const kept = events.slice(place).filter((event) => keeps(event) && isAhead(event));
@@ -283,13 +321,13 @@ function droppedUpdates(
     if (isRefusal && seq < cancelSeq && cancelled.size === 0) refusals.add(event);
     if (type !== "UpdateCompleted" || answeredBefore.has(request)) continue;
     if (failure === null) {
-      // The handler may have caught the cancellation.
+      // A handler that succeeded after the Cancel may have caught the cancellation and returned early, so it is stopped too.
       if (seq > cancelSeq && place <= cancelSeq && !unfinished.has(`${key}/`))
         answers.set(event, copied.has(request) ? "copied" : "later");
       continue;
     }
     const isCancellation = failure.code === "ERR_CANCELLED";
-    // The handler may have turned the cancellation into an error of its own.
+    // Any failure after the Cancel counts, because the handler may have turned the cancellation into an error of its own.
     const isDropped = (isCancellation || seq > cancelSeq) && !begun.has(`${key}/`);
     if (isCancellation || isDropped) cancelled.add(request);
     if (isDropped && copied.has(request)) answers.set(event, "copied");
@@ -297,12 +335,12 @@ function droppedUpdates(
   return { cancelled, answers, refusals };
 }
 
-/** Returns the keys of the completed steps and accepted calls whose results a fork does not have. */
+/** Returns the keys of the effects that the fork neither copies nor keeps, and so may cause a second time. */
 export function repeatedKeys(events: readonly EventSummary[], { place, kept }: ForkPlan): string[] {
   const isKept = new Set(kept);
   const dropped = events.slice(place).filter((event) => !isKept.has(event));
   const forward = dropped.filter((event) => !isCompensation(event));
-  // A fork that goes back before the failure repeats the compensations only if it fails again.
+  // A fork that goes back before the failure repeats the compensations only if it fails again, so they are not listed.
   const isBeforeFailure = forward.some((event) => isEffect(event) || hasFailed(event));
   return (isBeforeFailure ? forward : dropped)
     .filter((event) => isEffect(event) && !event.isGate)
@@ -359,10 +397,11 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
       for (const key of redo.renewed) renewed.push(key);
       counted.add(saga);
     }
-    // A step that runs again goes on from the failed attempts before the fork point.
+    // The fork point moves before the first outcome that runs again. Failed attempts settle nothing, so they can be copied.
     const first = events.find(({ type, key }) => type !== "StepAttemptFailed" && again.has(key));
     place = Math.min(place, first?.seq ?? place);
-    // A saga after the fork point stays undone only if a kept failure makes it fail again.
+    // The fork point may now lie before the compensations of further sagas. Without a failure of its own to keep, such a saga would succeed
+    // in the fork with results that were undone, so it runs again too.
     added = sagas.filter(
       (saga) =>
         !counted.has(saga) &&
@@ -377,8 +416,9 @@ function resumption(source: ForkSource, choices: Choices): Resumption {
 }
 
 /**
- * Returns the seqs of the later failures, and their compensations, that another scope than that of the cause has made up for: it went on
- * with a step, such as another way to pay, which did not follow the cause too. To run them again would do that work twice.
+ * Returns the seqs of the later failures that the function has recovered from, and of their compensations. Retrying those would do the work
+ * twice. A failure counts as recovered if a successful step follows it, such as another way to pay, in a scope that does not contain
+ * `cause`. A step whose name also follows `cause` does not count: it did not save the run there, so it is taken for error handling.
  */
 function handledElsewhere(events: readonly EventSummary[], cause: number): Set<number> {
   const causes = new Set([events[cause]?.key, ...(events.at(-1)?.failedBy ?? [])]);
@@ -413,7 +453,10 @@ function handledElsewhere(events: readonly EventSummary[], cause: number): Set<n
   return new Set(handled.flatMap(({ passed }) => passed.map(({ seq }) => seq)));
 }
 
-/** The run's clean-up is not over. The fork goes the same way, and retries the compensations that it owes from this one on. */
+/**
+ * Plans the fork of a source with an unfinished compensation. Its saga is half undone and cannot go forward, so the fork keeps the failure
+ * or cancellation, and retries the unfinished compensations from the given one on.
+ */
 function finishCleanUp({ events }: ForkSource, { seq: place }: EventSummary): Resumption {
   const isOwed = (event: EventSummary): boolean => event.failure !== null && isCompensation(event);
   const keeps = (event: EventSummary): boolean =>
@@ -426,9 +469,9 @@ function finishCleanUp({ events }: ForkSource, { seq: place }: EventSummary): Re
 }
 
 /**
- * Sorts the calls from the failure on. What failed runs again. What succeeded and was called after the failure may be error handling or
- * the next items of a batch, which no history shows: the step's option decides, then the caller's. `afterFailure` has those that are kept
- * without the step's option.
+ * Decides which calls from the failure on run `again`, as failed steps do. A successful call that was made after the failure may be error
+ * handling or the next item of a batch, and no history shows which. So the step's `afterFailure` option decides, then the caller's, and by
+ * default the result is kept. The returned `afterFailure` lists the kept results whose steps lack the option.
  */
 function callsAfter(
   source: ForkSource,
@@ -493,10 +536,10 @@ function keeper(
     if (again.has(key) || !isOutcome(event)) return false;
     if (type === "ChildEnded")
       return outcome === "completed" || (seq < failedAt && outcome !== "cancelled");
-    // The history does not name the receiver of a signal, and a child that starts over needs it again.
+    // A child that starts over needs its signals again. The history does not name their receivers, so all later signals are resent.
     if (type === "Sent") return outcome !== "done" || seq < restartsFrom;
     if (type !== "TimerFired") return true;
-    // A timer beside an operation that runs again would win every race against it.
+    // A kept timer fires at once, and would win every race against an operation that runs again in its scope. So it is not kept there.
     const path = isScopeTimeout(event) ? timedScope(key) : scopeOfKey(key);
     return !repeating.has(path) && (seq < failedAt || SLEEP.test(key)) && seq < events.length - 1;
   };
@@ -507,16 +550,16 @@ function timedScope(key: string): string {
   return key.replace(/(?<=^|\/)scope:([^/]*)$/, "$1/");
 }
 
-/** True for the outcomes that a fork can keep. Its function makes assignments and answers updates again. */
+/** True for the outcomes that a fork can keep. Assignments and answers to updates are not among them: the function computes those again. */
 function isOutcome({ type, key, isStep, isGate }: EventSummary): boolean {
-  // The verdict of a graph node's `canStart` holds only for the state that it saw.
+  // A gate records a graph node's `canStart`. It is evaluated again, because the graph's state may differ in the fork.
   if (type === "Checkpoint") return (isStep && !isGate) || FIRST_VALUE.test(key);
   return type === "Sent" || type === "ChildEnded" || type === "TimerFired";
 }
 
 /**
- * Sorts the steps that had an attempt and run again by how the last one ended. One that `failed` needs a new idempotency key if all its
- * attempts were answered, or a service would return the old error. One whose outcome is `unknown` may still be running.
+ * Divides the steps that had an attempt and run again, by how their last attempt ended. A `failed` step needs a new idempotency key if all
+ * its attempts were answered, or a service would return the old error. An `unknown` step may have taken effect, or still be running.
  */
 function unfinishedSteps(
   { events, copiedThrough, startedSteps = [] }: ForkSource,
@@ -531,7 +574,8 @@ function unfinishedSteps(
     else if (type === "Checkpoint" && (failure?.code === "ERR_STEP_FAILED" || steps.has(key)))
       steps.set(key, "failed");
     else if (seq >= place && (type === "Cancel" || isScopeTimeout(event))) {
-      // A cancellation cuts an attempt off without a record. That of the run has no key.
+      // A cancellation may have cut off a retry without leaving an event. A Cancel has the empty key, so it matches the steps of all
+      // scopes.
       for (const [step, state] of steps)
         if (state === "retrying" && step.startsWith(timedScope(key))) steps.set(step, "unknown");
     }
@@ -542,7 +586,7 @@ function unfinishedSteps(
   return { failed: keys.filter((key) => !isOpen(key)), unknown: keys.filter(isOpen) };
 }
 
-/** Returns the position that the caller names; at least 1. */
+/** Returns the fork point that `from` names by seq or by key. It is at least 1, because event 0 is the start, which every fork has. */
 function chosenPosition(source: ForkSource, from: string | number): number {
   const { events, workflowId, status } = source;
   if (typeof from === "number") {
@@ -555,7 +599,8 @@ function chosenPosition(source: ForkSource, from: string | number): number {
   const first =
     events.find(({ key }) => key === from) ?? events.find(({ key }) => key === `${from}#0`);
   if (first === undefined) throw unknownKey(source, from);
-  // Fork at the failure, so that what succeeded during its attempts is not repeated.
+  // If `from` names the step that failed the run, fork at its failure instead of its first attempt. Otherwise the steps that succeeded
+  // between its attempts would be repeated.
   const failed = events[failurePosition(source) ?? first.seq];
   return failed?.key === first.key && failed.type !== "ChildEnded" ? failed.seq : first.seq;
 }
@@ -572,7 +617,7 @@ function namedFailure({ events }: ForkSource, from: string): number {
   throw new InvalidArgumentError({ field: "fork.from", expected, found: JSON.stringify(from) });
 }
 
-/** Returns where a run failed or stopped that no operation made fail. */
+/** Returns the seq at which a run stopped, for a run whose end was not caused by a failed operation. */
 function defaultPosition({ events, status, workflowId }: ForkSource): number {
   const end = events.length - 1;
   switch (status) {
@@ -594,7 +639,10 @@ function defaultPosition({ events, status, workflowId }: ForkSource): number {
   }
 }
 
-/** Returns where the function threw: before the compensations and steps of error handling after which it called nothing else. */
+/**
+ * Estimates the seq at which the function threw, which no event records: before the compensations and the error handling (steps with
+ * `afterFailure: "repeat"`) that end the history.
+ */
 function throwPosition(events: readonly EventSummary[]): number {
   let place = events.length - 1;
   let calledAfter = -1;
@@ -615,9 +663,9 @@ function failurePosition({ events, status }: ForkSource): number | null {
   const isEnd = (event: EventSummary): boolean =>
     event.type !== "StepAttemptFailed" && (hasFailed(event) || isScopeTimeout(event));
   const first = events.find((event) => keys.has(event.key) && isEnd(event));
-  // An error that was stored and thrown later is a copy, whose source is not recorded.
+  // `failedBy` is empty in older histories, and for an error that was stored and thrown later. Compare the errors' texts instead.
   if (first === undefined) return guessFailure(events, end.failure);
-  // One bug fails parallel calls alike, and the function throws only one of the errors.
+  // One bug fails parallel calls alike, but the function throws only one of the errors. Go back to the first, so that all are retried.
   const isAlike = ({ failure }: EventSummary): boolean => isSameFailure(failure, first.failure);
   return firstOfParallel(events, first.seq, isAlike);
 }

@@ -1,4 +1,11 @@
-/** What a fork must know of other runs: the earlier forks of its source, the runs above it, and the forks of its children. */
+/**
+ * Reads what a fork must know of its *relatives*: the earlier forks of its source, the source's ancestors, and the forks of its children.
+ * If one of them has taken over the source's work, the fork would do that work twice, so it is refused or planned differently. A caller
+ * that names the fork point with `from` accepts repeats, and skips these checks.
+ *
+ * A relative may be forked between the plan and its commit. So the RunFork names the newest runs that the plan has read; apply refuses the
+ * plan as *stale* if one has changed, and the called node plans again.
+ */
 
 import type { ForkRequest } from "../../api/service.ts";
 import { ForkRefusedError, WorkflowAlreadyStartedError } from "../../errors/index.ts";
@@ -12,19 +19,22 @@ import { type EventSummary, isEffect, isUnknown, readSourceHistory } from "./for
 import { type ForkPlan, type ForkSource, repeatedKeys } from "./fork-plan.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** Returns a fork that does not fit its history as the next fork sees it, which terminates it. Any other run is returned as it is. */
+/**
+ * Returns a fork that is blocked because it does not fit its history as if it were terminated, since the next fork will terminate it. Any
+ * other run is returned as it is.
+ */
 export function asReplaced(run: RunView, { reader }: GroupParts): RunView {
   return run.status === "running" && reader.replacementOf(run) !== null
     ? { ...run, status: "terminated" }
     : run;
 }
 
-/** Number of runs above a child whose forks its own fork considers. */
+/** Maximum number of ancestors that a fork examines, which bounds its reads and the size of its command. */
 const ANCESTORS_MAX = 16;
 
 /**
- * Returns the newest runs of the workflow ids on which the plan of a fork depends. A fork under one of these ids changes its newest run,
- * and apply then refuses the plan. Call it before the checks and the plan, in the turn in which `run` was read.
+ * Returns the newest runs of the workflow ids on which the plan of a fork depends. Call it before the checks and the plan, with no `await`
+ * since `run` was read. Otherwise it could include a run that they did not see, and a stale plan would pass.
  *
  * A fork that resumes its children does not depend on them, because apply finds their forks when it adopts them (machine/adoption.ts).
  */
@@ -40,7 +50,7 @@ export async function relativesOf(
   };
   if ((workflowId ?? run.workflowId) === run.workflowId) {
     note(run.workflowId);
-    // The id of a run that has continued as new may get new runs faster than a fork is planned.
+    // Skip an ancestor that has continued as new: its id may get new runs so fast that every plan would be stale.
     for (const { parent } of ancestorsOf(run, parts))
       if (parent.status !== "continuedAsNew") note(parent.workflowId);
   }
@@ -50,7 +60,7 @@ export async function relativesOf(
   return Array.from(newest, ([id, runNumber]) => ({ workflowId: id, runNumber }));
 }
 
-/** Checks that a fork may have the workflow id of its run. */
+/** Refuses a fork under the source's own workflow id if the source still runs, or if a relative has taken over its work. */
 export async function checkSuccessor(
   run: RunView,
   { from }: ForkRequest,
@@ -63,7 +73,7 @@ export async function checkSuccessor(
   if (status !== "completed") await checkForksAbove(run, parts);
 }
 
-/** Returns the stored runs above a run, the nearest first, with the keys of their children. */
+/** Returns a run's stored ancestors, its parent first, each with the key of the operation by which it started its child. */
 export function ancestorsOf(
   run: RunView,
   { applyLoop, reader }: GroupParts,
@@ -80,7 +90,7 @@ export function ancestorsOf(
   return ancestors;
 }
 
-/** @throws {ForkRefusedError} when the fork of a run above starts a new child in place of this one. */
+/** @throws {ForkRefusedError} when the fork of an ancestor starts a new child in place of `run`, so that both would do the same work. */
 async function checkForksAbove(run: RunView, parts: GroupParts): Promise<void> {
   let child = run;
   for (const { parent, key } of ancestorsOf(run, parts)) {
@@ -105,14 +115,14 @@ function hasRestarted(fork: RunView, child: RunView, parts: GroupParts): boolean
   return start.parent !== undefined && Buffer.compare(start.parent.runId, fork.runId) === 0;
 }
 
-/** True if a fork has copied or kept the start of a child. */
+/** True if a fork has copied or kept the start of child `key`, and so uses the existing child instead of starting a new one. */
 async function takesOver(fork: RunView, key: string, reader: RunReader): Promise<boolean> {
   const { events } = await readSourceHistory(fork, reader);
   const runId = events.find((event) => event.type === "Sent" && event.key === key)?.runId;
   return runId !== undefined && Buffer.compare(runId, fork.runId) !== 0;
 }
 
-/** @throws {ForkRefusedError} when a later run, such as a fork of the run or of its source, may have done what this one would do. */
+/** @throws {ForkRefusedError} when a later run, such as a fork of `run` or of its source, may have done the work of the new fork. */
 export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<void> {
   const { applyLoop, reader } = parts;
   const { workflowId } = run;
@@ -138,7 +148,10 @@ export async function checkOtherForks(run: RunView, parts: GroupParts): Promise<
   await checkResent(run, forks, parts);
 }
 
-/** Checks that a copy under another workflow id handles no message whose id the run has given back. */
+/**
+ * Checks a fork under another workflow id. Senders may have repeated the source's unhandled messages to a later run (`freedIds`), and the
+ * fork must not handle those a second time.
+ */
 export async function checkCopy(
   run: RunView,
   { from }: ForkRequest,
@@ -149,7 +162,9 @@ export async function checkCopy(
     await checkResent(run, new Set(), parts);
 }
 
-/** @throws {ForkRefusedError} when a later run, other than these forks, has accepted one of the run's messages. */
+/**
+ * @throws {ForkRefusedError} when a later run, other than `forks`, has accepted a message of `run`, which a new fork would handle again.
+ */
 async function checkResent(
   run: RunView,
   forks: ReadonlySet<number>,
@@ -168,7 +183,7 @@ async function checkResent(
   }
 }
 
-/** True if a fork is running, or may have had an effect of its own. */
+/** False only for a fork that failed or was terminated before any step or call of its own can have taken effect. */
 async function hadEffect(fork: RunView, reader: RunReader): Promise<boolean> {
   if (fork.status !== "failed" && fork.status !== "terminated") return true;
   const { events } = await readSourceHistory(fork, reader);
@@ -190,7 +205,7 @@ export async function childrenThatRepeat(
   const keys: string[] = [];
   for (const key of [...repeatedKeys(events, plan).filter(isChildKey), ...plan.openChildren]) {
     const { childEnd: end, outcome } = ends.get(key) ?? {};
-    // A child that has completed runs again only if it was undone.
+    // A completed child runs again only if a compensation has undone it, so it repeats no work that still stands.
     if (outcome === "completed" || repaired.has(key)) continue;
     const child =
       end && "workflowId" in end ? applyLoop.machine.findRun(end.workflowId) : undefined;

@@ -1,4 +1,9 @@
-/** Finds in a history what its sagas and its graph have undone. A fork must do that again, under new idempotency keys. */
+/**
+ * Finds in a history the steps that its sagas or its graph have undone. A fork must run those again, and under new idempotency keys, or a
+ * service would take them for repeats and do nothing.
+ *
+ * A step's own compensation records which step it undoes. An *added* compensation (`addCompensation`) does not, so it is matched by name.
+ */
 import { ForkRefusedError } from "../../errors/index.ts";
 import { isChildKey, pathsAround, scopeOfKey } from "../../model/base/operation-key.ts";
 import { UNDOES_EARLIER, UNDOES_UNNAMED } from "../../model/commands/call-facts.ts";
@@ -6,14 +11,14 @@ import { type EventSummary, hasFailed, isCompensation, isEffect, nameOf } from "
 
 /** A saga, or a graph, that has started to undo itself. */
 export interface UndoneSaga {
-  /** Path of its scope; empty for a graph. */
+  /** Path of the saga's scope; empty for a graph, which spans the whole run. */
   readonly path: string;
   readonly compensations: EventSummary[];
-  /** Its other events, without those of inner sagas that undid themselves. */
+  /** The saga's events other than compensations. Those of an inner saga that undid itself belong to that saga instead. */
   readonly own: EventSummary[];
 }
 
-/** Returns the path of the saga that a compensation belongs to. */
+/** Returns the path of a compensation's saga. That is two levels up, because compensations run in an `undo` scope inside the saga. */
 export function sagaOf({ key }: EventSummary): string {
   return scopeOfKey(scopeOfKey(key).slice(0, -1));
 }
@@ -36,8 +41,8 @@ export function undoneSagas(events: readonly EventSummary[]): UndoneSaga[] {
 }
 
 /**
- * Returns what a fork needs to run a saga again. `again`: the keys of its compensations, of what they undid, and of the failures after
- * which it did not go on. `renewed`: the keys and paths that get new idempotency keys.
+ * Returns what a fork needs to run a saga again. `again` has the keys whose outcomes it must not keep: the compensations, the steps that
+ * they undid, and the failures that ended the saga. `renewed` has the keys and scope paths that get new idempotency keys.
  * @throws {ForkRefusedError} if the history does not show what was undone.
  */
 export function redoOf(
@@ -61,7 +66,8 @@ export function redoOf(
     (event) => event.type === "Checkpoint" && hasFailed(event) && event.seq > wentOnAfter,
   );
   const names = (keys: Iterable<string>): string => Array.from(keys, nameOf).toSorted().join("/");
-  // An added compensation without a step of its name may have undone one whose outcome is unknown.
+  // An added compensation that matches no completed step by name may have undone a step whose outcome is unknown. The whole saga then gets
+  // new idempotency keys.
   const isExact = names(new Set(keysOf(added))) === names(matched);
   return {
     again: [...keysOf([...compensations, ...failures]), ...named, ...matched],
@@ -70,8 +76,9 @@ export function redoOf(
 }
 
 /**
- * Returns the keys of the effects that the compensations from `addCompensation` undid; null if that is unclear. One with the name of a
- * step stands for that step. One with another name stands for one of the other steps, so there must be enough of them for all.
+ * Returns the keys of the completed steps and calls that the added compensations undid; null if that is unclear. A compensation with the
+ * name of a step undid that step. A compensation with another name may have undone any, so the answer is clear only if there are enough
+ * compensations for all steps.
  */
 function undoneByAdded(added: EventSummary[], own: EventSummary[]): string[] | null {
   const failed = new Set(keysOf(own.filter((one) => one.type === "ChildEnded" && hasFailed(one))));
@@ -81,12 +88,12 @@ function undoneByAdded(added: EventSummary[], own: EventSummary[]): string[] | n
   const isNamed = (key: string): boolean =>
     (undoing.get(nameOf(key)) ?? 0) >= (made.get(nameOf(key)) ?? 0);
   const named = effects.filter(isNamed);
-  // One that is named after a step without an effect has undone nothing.
+  // A compensation that is named after a step that never succeeded is not counted, because it cannot stand for another step.
   const tried = countNames(keysOf(own.filter(({ isStep }) => isStep)));
   let total = 0;
   for (const [name, count] of undoing) if (made.has(name) || !tried.has(name)) total += count;
   if (total === named.length) return named;
-  // A wrong match would repeat a whole workflow.
+  // A child is matched only by name, never by counting, because a wrong match would repeat a whole workflow.
   const hasChild = effects.some((key) => isChildKey(key) && !isNamed(key));
   return total >= effects.length && !hasChild ? effects : null;
 }

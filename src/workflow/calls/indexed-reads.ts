@@ -1,4 +1,7 @@
-/** Loads the run index of a state in the background, and narrows the scans of a search with it. */
+/**
+ * Loads the run index in the background, and narrows the scans of a search with it. The index is in memory, and knows at which times the
+ * matching runs started. The rows that list runs by status are ordered by start time, so a scan can skip to those times.
+ */
 
 import type { Machine } from "../../machine/machine.ts";
 import { RunIndex } from "../../model/run-index.ts";
@@ -10,10 +13,10 @@ import type { StateReader, StateRow } from "../../model/state/state-reader.ts";
 import { readRow } from "../../model/state/state-rows.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 
-/** Rows of one scan at a matching start time. The rows after the match make further scans needless if matches are frequent. */
+/** Rows to read in one scan. Reading past the first match saves further scans if matches are frequent. */
 const ROWS_AT_ONCE = 16;
 
-/** The loads in progress and those that have succeeded. A snapshot replaces the machine, and with it the index. */
+/** The loads in progress and those that have succeeded. They are keyed by machine, because a snapshot replaces it and needs a new index. */
 const loads = new WeakMap<Machine, Promise<RunIndex>>();
 
 /** Returns the index of a machine. The first call reads all run records. @throws {StorageCorruptedError} */
@@ -25,7 +28,7 @@ export function loadIndex(machine: Machine, state: StateReader): Promise<RunInde
 
 async function load(machine: Machine, state: StateReader): Promise<RunIndex> {
   const index = new RunIndex();
-  // The scan fixes its view at once, so each change is either in it or reported by the machine.
+  // From here on the machine reports changes to the index. The scan fixes its view with no `await` in between, so no change is missed.
   machine.runIndex = index;
   try {
     for await (const page of state.scan(recordsWith({ prefix: "" }))) {
@@ -36,7 +39,7 @@ async function load(machine: Machine, state: StateReader): Promise<RunIndex> {
     return index;
   } catch (error) {
     machine.runIndex = null;
-    // A scan that throws at once does so before `loadIndex` has recorded this load.
+    // Forget the failed load, so that the next call retries. Yield first: after a synchronous throw, `loadIndex` has yet to record it.
     await Promise.resolve();
     loads.delete(machine);
     throw error;

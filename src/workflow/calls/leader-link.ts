@@ -13,7 +13,7 @@ export type Forwarded =
   | { readonly type: "applied"; readonly index: number }
   /** Not applied: that node does not lead, or was not reached. */
   | { readonly type: "refused" }
-  /** It may have been applied, or may yet be: the connection broke, or the term ended. */
+  /** The call may have been applied, or may yet be: the connection broke, or the term ended. */
   | { readonly type: "unknown" }
   /** Not applied: a member of the group runs an older version. */
   | TooNew
@@ -21,7 +21,7 @@ export type Forwarded =
   | { readonly type: "tooLarge"; readonly limitBytes: number }
   /** Not applied: the run refuses this update, or the step that wrote these chunks has ended. */
   | { readonly type: "failed"; readonly failure: Failure }
-  /** The leader has too much in flight. */
+  /** Not applied: the leader has reached its limit on the bytes of proposals in flight. */
   | { readonly type: "overloaded"; readonly limitBytes: number; readonly inFlightBytes: number };
 
 /** Sends calls and queries to other nodes. */
@@ -39,7 +39,10 @@ export interface LeaderLink {
   query(nodeId: string, question: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
 }
 
-/** Refuses the large calls for which the leader would have no capacity. Sent together, they would share the connection and all time out. */
+/**
+ * Wraps a link so that it refuses large calls once it is forwarding as many bytes of them as a leader would accept. Sent together, they
+ * would share the connection and all time out.
+ */
 export function withLargeCallLimit(link: LeaderLink, limitBytes: number): LeaderLink {
   let inFlightBytes = 0;
   return {

@@ -1,7 +1,14 @@
 /**
- * MessageVerdicts decides on the leader which messages a run that was cut short has handled (machine/unhandled.ts). It asks the run's
- * function if that is live when the run ends, and otherwise replays the run once. A run that an earlier release has ended is replayed when
- * one of its messages is sent again.
+ * MessageVerdicts decides which messages a run has left unhandled when it was cut short, so that their senders can repeat them.
+ *
+ * Only the run's function knows that, and a termination or a timeout ends the run without it. A replay at each repeat would show what the
+ * code of that day does, not what a leader started. So the leader decides once, and apply stores the first verdict (machine/unhandled.ts):
+ * - If the function or a handler fails, the leader's executor puts the verdict into the RunFail, without this class.
+ * - Just after any other end, this class asks the live function, or else replays the run once, and proposes a RunUnhandled. Under replay
+ *   rules 4 the run is in the index `verdict/` until then, where the next leader finds it.
+ * - A run that an earlier release has ended is replayed when one of its messages is sent again (unhandled-calls.ts).
+ *
+ * A verdict lists a message as *unknown* if an earlier leader may have started its work. An operator must then decide.
  */
 
 import {
@@ -27,13 +34,13 @@ import type { RunSlot } from "../leader/run-slot.ts";
 import type { GroupParts } from "./call-context.ts";
 import type { QueryCalls } from "./query-calls.ts";
 
-/** What this leader knew of a run when it ended. */
+/** The facts that a verdict needs from a run's slot. They are saved when the run ends, because the slot is then dropped. */
 interface Known {
-  /** No function has acted on the events after this seq. */
+  /** No leader has started work for the events after this seq, so messages among them are certainly unhandled. */
   readonly dispatchedThrough: number;
-  /** Null unless the function was live. */
+  /** The verdict of the function, if that was live at the end. Null if a replay must find the verdict. */
   readonly verdict: MessageVerdict | null;
-  /** True if a replay would block or crash this node. */
+  /** True if the run's code has hung, or is suspected of crashing this node. The run is then not replayed. */
   readonly isStuck: boolean;
 }
 
@@ -42,14 +49,14 @@ const LANES = 8;
 
 const NOTHING_KNOWN: Known = { dispatchedThrough: Infinity, verdict: null, isStuck: false };
 
-/** The verdicts of one group. */
+/** Decides and proposes the verdicts of ended runs while this node leads. */
 export class MessageVerdicts {
   readonly #parts: GroupParts;
   readonly #queries: QueryCalls;
-  /** By run id: the facts of the runs that wait for their turn, and the verdicts in progress. */
+  /** Both maps are keyed by run id. `#deciding` lets all callers that need a run's verdict share one replay and one proposal. */
   readonly #known = new Map<string, Known>();
   readonly #deciding = new Map<string, Promise<void>>();
-  /** The last task of each lane. A caller that waits for a verdict needs no lane. */
+  /** A lane is a chain of background replays, represented by its last promise. `decide` bypasses the lanes, because a client is waiting. */
   readonly #lanes: Promise<unknown>[] = Array.from({ length: LANES }, () => Promise.resolve());
 
   constructor(parts: GroupParts, queries: QueryCalls) {
@@ -57,19 +64,19 @@ export class MessageVerdicts {
     this.#queries = queries;
   }
 
-  /** True if this node leads, and an ended run has no verdict. */
+  /** True if a run was cut short and has no verdict yet, and this node can propose one. */
   isDue(run: RunView): boolean {
     const { applyLoop, proposals } = this.#parts;
     const mayPropose = applyLoop.term !== null && proposals.knownLevel >= LEVELS.unhandledMessages;
     return mayPropose && mayHoldUnhandled(run);
   }
 
-  /** Called when a run has ended on the leader. */
+  /** Called on the leader when a run has ended. Starts deciding its verdict, if it was cut short and may have messages. */
   runEnded({ run, status }: RunEndedEffect, slot: RunSlot | undefined): void {
     if (status === "continuedAsNew" || (status === "completed" && !run.cancelRequested)) return;
     const { executor = null, progress } = slot ?? {};
     const isLive = progress?.state === "live" && executor?.state === "idle";
-    // Under earlier rules, only its function or its history tells whether a run has messages.
+    // Runs of older replay rules lack the flag `hasMessages`. Their live function can tell; otherwise their history must be read.
     const mayHave = isLive
       ? executor.signals.hasReceived
       : slot !== undefined || status === "timedOut";
@@ -90,7 +97,7 @@ export class MessageVerdicts {
     else this.#enqueue(decide);
   }
 
-  /** Called when this node has become the leader: decides what earlier leaders have left. */
+  /** Called when this node has become the leader. Decides the verdicts that earlier leaders did not get to store. */
   leads(): void {
     const { overlay } = this.#parts.applyLoop;
     const decideAll = async (): Promise<void> => {
@@ -101,7 +108,7 @@ export class MessageVerdicts {
     };
     this.#enqueue(() =>
       decideAll().catch(() => {
-        // This node is closing.
+        // The scan fails when this node closes. The runs stay in the index for the next leader.
       }),
     );
   }
@@ -117,14 +124,14 @@ export class MessageVerdicts {
       this.#deciding.get(key) ??
       this.#store(run, this.#known.get(key) ?? NOTHING_KNOWN)
         .catch(() => {
-          // The run is being deleted, or this node is closing.
+          // The run is being deleted and needs no verdict, or this node is closing and leaves the verdict to the next leader.
         })
         .finally(() => this.#deciding.delete(key));
     this.#deciding.set(key, deciding);
     return deciding;
   }
 
-  /** Never rejects. */
+  /** Decides a run's verdict unless it has got one meanwhile. Never rejects, because that would skip the later tasks of its lane. */
   async #decideIfDue({ workflowId, runNumber }: RunName): Promise<void> {
     const { applyLoop } = this.#parts;
     try {
@@ -147,7 +154,8 @@ export class MessageVerdicts {
     const { term } = applyLoop;
     if (verdict === null || term === null) return;
     const { workflowId, runNumber, runId } = run;
-    // The run of a schedule is in no list, so nobody could dismiss it.
+    // A run owes its unknown messages until it is dismissed. A schedule's run is in no list where an operator could do that, so it gets
+    // none.
     const isReported =
       proposals.knownLevel >= LEVELS.unknownMessages && run.workflowName !== SCHEDULE_WORKFLOW;
     const unknown = isReported ? verdict.unknown : undefined;
@@ -165,13 +173,16 @@ export class MessageVerdicts {
     });
   }
 
-  /** Returns null if there is nothing to store. */
+  /**
+   * Finds a verdict by replay; if that is impossible, the messages in doubt become unknown. Returns null if the run has no messages, or if
+   * the replay is impossible and a member is too old for unknown messages.
+   */
   async #replayed(run: RunView, known: Known): Promise<MessageVerdict | null> {
     const { proposals, logger } = this.#parts;
     const events = await this.#queries.eventsOf(run);
     if (!events.some(({ command: { type } }) => type === "Signal" || type === "Update"))
       return null;
-    // A function has been idle after this event.
+    // The history shows that the function got this far: a leader recorded one of its outcomes there, or suspended the run.
     const passed = Math.max(
       events.slice(0, -1).findLast(isOutcome)?.seq ?? -1,
       run.suspendedThrough ?? -1,
@@ -202,7 +213,7 @@ export class MessageVerdicts {
   }
 }
 
-/** True for an event that a leader records for a function. */
+/** True for an event that results from the function's own work, and so shows that a leader was executing the function. */
 function isOutcome({ command: { type } }: RunEvent): boolean {
   return ["Checkpoint", "StepAttemptFailed", "Sent", "UpdateCompleted", "AttributesSet"].includes(
     type,

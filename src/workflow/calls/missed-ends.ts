@@ -11,7 +11,7 @@ export interface MissedEndsOptions {
   readonly applyLoop: ApplyLoop;
   readonly reader: RunReader;
   readonly listener: Pick<EngineListener, "runStarted" | "runEnded" | "membersChanged"> & {
-    /** Called before the changes are reported. */
+    /** Called before the changes are reported, to warn that events after machine time `since` may be missing. */
     eventsMissed(since: number): void;
   };
 }
@@ -19,9 +19,9 @@ export interface MissedEndsOptions {
 /** Compares the active runs before and after a snapshot. */
 export class MissedEnds {
   readonly #options: MissedEndsOptions;
-  /** Active runs of all states replaced since the last load, by `nameOf`. */
+  /** The runs that were active before the snapshot, by `nameOf`. They accumulate if another snapshot arrives before the first is loaded. */
   #former = new Map<string, ActiveRun>();
-  /** Machine time of the last reported state; null if nothing was missed. */
+  /** Machine time up to which the listener has received all events; null unless a snapshot is being loaded. */
   #since: number | null = null;
 
   constructor(options: MissedEndsOptions) {
@@ -35,8 +35,8 @@ export class MissedEnds {
   }
 
   /**
-   * Reports the differences once the new state is loaded. `forgotten` gets the runs that it no longer has; another run may have their
-   * number.
+   * Reports the differences once the new state is loaded. A run that has both ended and been deleted has no end to report, so it is passed
+   * to `forgotten`. Another run may have its number by then.
    */
   loaded(forgotten: (run: ActiveRun) => void): void {
     const former = this.#former;
@@ -58,7 +58,7 @@ export class MissedEnds {
     for (const end of ended) listener.runEnded(end);
   }
 
-  /** Returns null if the run has been deleted since. */
+  /** Rebuilds the effect of a run's end from the new state. Returns null if the run has been deleted since. */
   #endOf(run: ActiveRun): RunEndedEffect | null {
     const { applyLoop, reader } = this.#options;
     const found = applyLoop.machine.findRun(run.workflowId, run.runNumber);
@@ -69,7 +69,7 @@ export class MissedEnds {
   }
 }
 
-/** Includes the run id, because run numbers restart when all runs of a workflow id are deleted. */
+/** Returns a run's key in `#former`. It includes the run id, because run numbers restart when all runs of a workflow id are deleted. */
 function nameOf({
   workflowId,
   runNumber,

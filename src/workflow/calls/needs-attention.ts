@@ -32,12 +32,12 @@ export interface NeedsAttentionOptions {
 
 const NO_VALUE = new Uint8Array(0);
 
-/** One check of a group's runs. */
+/** Serves one request only, because the constructor takes a snapshot of the missing definitions and the troubled schedules. */
 export class NeedsAttention {
   readonly #options: NeedsAttentionOptions;
   /** Definitions in use that no node has registered, in the format of `definitionOf`. */
   readonly #missing: ReadonlySet<string>;
-  /** Runs that block a schedule, and those of schedules that cannot start runs, each with its root cause. */
+  /** The runs with the reason "schedule", each with its explanation: runs that make a schedule skip, and schedules whose starts fail. */
   readonly #blocking = new Map<ActiveRun, string>();
 
   constructor(options: NeedsAttentionOptions) {
@@ -74,7 +74,7 @@ export class NeedsAttention {
     return this.#blocking.has(active) ? "schedule" : null;
   }
 
-  /** Returns the active runs with this first reason. */
+  /** Returns the active runs that are reported under `reason`. A run with several reasons has only the first in `#reasonOfActive`. */
   #having(reason: "schedule" | "messages" | "deadLetter" | "parked"): ActiveRun[] {
     const { full, dead, parked } = this.#options.machine.troubled;
     const runs = {
@@ -95,7 +95,7 @@ export class NeedsAttention {
     return note ? (decodeWithoutTypes(note, DEAD_LETTERS_KEY) as DeadLettersNote) : undefined;
   }
 
-  /** Describes the error that causes the reason. */
+  /** Returns the text that tells an operator why a run has this reason, usually its innermost error; null if none is known. */
   rootCauseOf(run: RunView, reason: LookReason | null): string | null {
     if (reason === null) return null;
     if (reason === "definition" || reason === "blocked") {
@@ -140,7 +140,7 @@ export class NeedsAttention {
       compensation: debts.compensation,
       messages: debts.messages + this.#having("messages").length,
     };
-    // A run counts for the first of its reasons.
+    // A run counts only once. "definition" and "blocked" take precedence, so such a run is taken out of the counts above.
     const countFor = (reason: "definition" | "blocked", run: ActiveRun): void => {
       if (reason === "blocked") counts.blocked += 1;
       if (exhausted.has(run)) counts.paused -= 1;
@@ -160,8 +160,8 @@ export class NeedsAttention {
   }
 
   /**
-   * Returns the rows that a scan by status would find for the runs that need attention. Returns null if the scan is needed: there is no
-   * list of the failed runs, or of those whose definition is missing.
+   * Answers a listing's scan from memory, with only the rows of runs that need attention. Returns null if the state must be scanned,
+   * because memory has no list of the failed runs, or of those whose definition is missing.
    */
   rowsOf(scan: ListingScan): readonly StateRow[] | null {
     const { status, range, limit } = scan;
@@ -191,7 +191,7 @@ export class NeedsAttention {
       .map((run) => statusKey(run, { status: "running", startedAt: run.startedAt }));
   }
 
-  /** Returns the active runs that need attention; null if a definition is missing. */
+  /** Returns the active runs that need attention. Returns null if a definition is missing, because there is no list of its runs. */
   activeRuns(): ActiveRun[] | null {
     return this.#missing.size > 0 ? null : [...this.#active()];
   }
@@ -211,12 +211,14 @@ export class NeedsAttention {
     }
   }
 
-  /** Returns the last failure of a parked step, or of the operation with the most attempts that count. */
+  /**
+   * Returns the failure that best explains a stuck run: that of a parked step, or else of the step that has used up most of its retries.
+   */
   #newestFailure(run: RunView): Failure | null {
     const { machine } = this.#options;
     let worst: PendingOperation | undefined;
     for (const operation of machine.pendingOperations(run)) {
-      // Waits alone can pause a run, by its step's `maximumDuration`.
+      // Uncounted attempts break a tie. A step can reach its `maximumDuration` with only those, and its run must still show a cause.
       const parked =
         Number(operation.progress?.isParked ?? 0) - Number(worst?.progress?.isParked ?? 0);
       const lead = parked || countedAttempts(operation) - countedAttempts(worst);
@@ -249,7 +251,7 @@ function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {
   return `${workflowVersion} ${workflowName}`;
 }
 
-/** Formats the root cause. The outer errors only wrap it. */
+/** Formats the innermost cause of a failure, because the outer errors only wrap it. */
 export function rootCauseText(failure: Failure | null): string | null {
   if (failure === null) return null;
   let root = failure;

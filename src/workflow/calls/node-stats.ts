@@ -11,27 +11,27 @@ import { decodePayload, encodePayload } from "../../model/values/payload-codec.t
 import { decodeWith, flag, text, uint64 } from "../../model/wire/wire.ts";
 import { ownVersion } from "../../util/own-version.ts";
 
-/** Statistics of one node. */
+/** A node's report on itself, from which the cluster's statistics are assembled. */
 export interface NodeStats {
-  /** Version of the package. */
+  /** Version of the Raftwork package that the node runs. */
   readonly version: string;
-  /** Index of the last log entry that it has applied. */
+  /** Index of the last log entry that the node has applied. */
   readonly appliedIndex: number;
-  /** Highest index that it knows to be committed; null if its version does not report it. */
+  /** Highest log index that the node knows to be committed; null if its version does not report that. */
   readonly commitIndex: number | null;
-  /** Memory of its process, in bytes; null if it is not reported. */
+  /** Resident memory of the node's process, in bytes; null if it is not reported. */
   readonly memoryBytes: number | null;
-  /** Bytes of its data directory; null when it has none, or cannot read it. */
+  /** Bytes in the node's data directory; null if the node has none, or cannot read it. */
   readonly diskBytes: number | null;
   /** When the node was opened, in ms since 1970 by its own clock. */
   readonly openedAt: number;
-  /** On a leader: the work that is due and does not move. */
+  /** Present on a leader that has work that is due, but has made no progress for `stallTimeout`. */
   readonly stalled?: Stall;
-  /** See `ClusterStats.deletedAfterMs`. */
+  /** Present while the limit on ended runs deletes runs before their retention is over: the age of the last such run, in ms. */
   readonly deletedAfterMs?: number | undefined;
 }
 
-/** Inputs of the stats. */
+/** The figures that the group supplies. `ownStats` adds those of the process and the disk. */
 export interface NodeStatsSource {
   readonly appliedIndex: number;
   readonly commitIndex: number;
@@ -57,7 +57,7 @@ export function decodeStatsQuestion(encoded: Uint8Array): RunName | null {
   return { workflowId, runNumber: uint64(wire.runNumber, "AskRequest.runNumber") };
 }
 
-/** Collects the stats of this node. */
+/** Completes this node's stats with its version, its memory and the size of its data directory. */
 export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
   const { dataDir, stalled, ...known } = source;
   const sizes = dataDir === undefined ? [null] : Object.values(await diskSizes(dataDir));
@@ -68,13 +68,13 @@ export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
   return { version: ownVersion(), ...known, memoryBytes, diskBytes, ...(stalled && { stalled }) };
 }
 
-/** Encodes stats. */
+/** Encodes stats as a payload, in which versions can add fields without a change of the protocol. */
 export function encodeStats(stats: NodeStats): Uint8Array {
   return encodePayload(stats, { field: "stats", limitBytes: 4096 });
 }
 
 /**
- * Decodes stats. Returns null if a required field is missing.
+ * Decodes another node's stats, checking each field because that node may run another version. Returns null if a required one is missing.
  * @throws {MalformedBytesError}
  */
 export function decodeStats(encoded: Uint8Array): NodeStats | null {
@@ -115,12 +115,12 @@ export async function diskSizes(
 async function bytesIn(folder: string): Promise<number | null> {
   const names = await readdir(folder).catch(() => null);
   if (names === null) return null;
-  // Files may be deleted while they are counted.
+  // Storage may delete a file after it was listed, so a file that cannot be read counts as empty.
   const found = await Promise.all(names.map((name) => stat(join(folder, name)).catch(() => null)));
   return found.reduce((sum, file) => sum + (file?.isFile() === true ? file.size : 0), 0);
 }
 
-/** Returns null if the system refuses: on Linux this opens a file. */
+/** Returns the process's resident memory; null if that fails, as it can on Linux, where it needs a free file descriptor. */
 function residentBytes(): number | null {
   try {
     return process.memoryUsage.rss();

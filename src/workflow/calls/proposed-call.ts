@@ -1,7 +1,10 @@
 /**
  * ProposedCall carries one call to its result: it proposes it on the leader, forwards it from other nodes, and retries it when the term
- * ends first. That is safe because the state answers a repeated request id with the first result. `acceptCall` is the leader's side of
- * forwarding.
+ * ends first. That is safe because the state answers a repeated request id with the first result. An *attempt* here is one such proposal or
+ * forwarding. `acceptCall` is the leader's side of forwarding.
+ *
+ * The called node answers only after it has applied the command itself, so a caller reads its own writes. A new cluster proposes no call
+ * until all its founding nodes vote (`Members.awaited`), because an acknowledged write could until then be lost with a single node.
  *
  * Invariant: a call fails as refused (overloaded, too new, too large, no quorum) only if no attempt can have been applied. Otherwise it is
  * retried until its deadline, and then its outcome is unknown.
@@ -46,37 +49,40 @@ import { hasUpdate, type UpdateGate } from "./update-calls.ts";
 export interface ProposedCallOptions<T> {
   /** Encodes the call for the command level that all members support. Newer fields are left out where the call works without them. */
   readonly encode: (knownLevel: number) => Uint8Array;
-  /** Used in error messages, such as `start of "order-1"`. */
+  /** Names the call in error messages, such as `start of "order-1"`. */
   readonly name: string;
   /** Identifies the call's result in the state; null if `answer` looks it up itself. */
   readonly request: RequestName | null;
   /** Maps the result to the answer, or throws the call's error. */
   readonly answer: (result: CommandResult) => T;
-  /** Asked at each attempt, because only a leader knows how it must take the call. @defaultValue it is proposed */
+  /**
+   * Returns the function that checks and proposes the call if this node leads, or undefined if it needs no check. Called for each attempt,
+   * because the answer depends on the leader's current state. @defaultValue no check
+   */
   readonly acceptOf?: (() => Accept | undefined) | undefined;
 }
 
-/** Handles a call on the leader. */
+/** Checks an encoded call on the leader, proposes it, and resolves with the outcome. */
 export type Accept = (command: Uint8Array) => Promise<Forwarded>;
 
-/** Delay before a retry, in ms. After a failed leadership transfer the same leader continues, so no new leader is announced. */
+/** Delay before a retry, in ms. A retry cannot wait for a new leader instead: after a failed leadership transfer the same one continues. */
 const RETRY_DELAY_MS = 10;
-/** How long to wait for a former leader, in ms. A live one reports the result at once; a frozen one never does. */
+/** How long a forwarded call still waits after a leader change, in ms. A live former leader answers at once; a frozen one never does. */
 const FORMER_LEADER_MS = 100;
 
-/** A call on its way through the log. */
+/** One call, from its first attempt to its result. At most one attempt is in flight at a time. */
 export class ProposedCall<T> implements ProposalOwner, CallHandler {
   readonly #call: BoundedCall<T>;
   readonly #options: ProposedCallOptions<T>;
   readonly #parts: GroupParts;
   #command: Uint8Array;
-  /** Command level that `#command` is encoded for. */
+  /** Command level that `#command` is encoded for. If the members turn out to support less, the call is encoded again. */
   #encodedFor: number;
   /** True once the state has confirmed that all members support the command's level. */
   #isLevelChecked = false;
-  /** An attempt is in flight, in the local log or at the leader. */
+  /** True while an attempt is in the local log or at the leader. A timeout then leaves the call's outcome unknown. */
   #isInFlight = false;
-  /** The outcome of an attempt is unknown: it may have been applied, or may yet be. */
+  /** True once an attempt may have been applied without this node knowing its result. The call must then not fail as refused. */
   #isLost = false;
   #stopWaiting: (() => void) | null = null;
   #timer: TimerHandle | null = null;
@@ -148,7 +154,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     }
     if (acceptOf?.() === undefined || applyLoop.leaderReplicaId === 0)
       return new NoQuorumError(log);
-    // The leader refuses an update that it cannot validate yet.
+    // There is a leader, so the likely cause is an update that it kept refusing because the run could not validate it yet.
     const found = `has a leader, but the run was not ready for the ${name} in time`;
     const advice =
       "nothing was written. The run may be waiting for a handler before its continueAsNew, or for " +
@@ -162,7 +168,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#clearTimer();
   }
 
-  /** An older leader cannot see that a field is too new: it would propose the command, and ignore the field when it applies it. */
+  /**
+   * True if this node must check the command's level before forwarding it. An older leader cannot see that a field is too new: it would
+   * propose the command, and ignore the field when it applies it.
+   */
   #mayBeTooNew(): boolean {
     const { proposals } = this.#parts;
     if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
@@ -201,7 +210,10 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     if (!this.#isLost && this.#parts.applyLoop.hasSeenLeader) this.#checkQuorum(stopWaiting);
   }
 
-  /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */
+  /**
+   * Fails a call that waits for a leader as soon as the quorum is known to be lost, instead of at its timeout. `readIndex` is the probe,
+   * because it needs a majority. If it succeeds there was a leader, which may be gone again, so the check is repeated.
+   */
   #checkQuorum(waiting: () => void): void {
     const call = this.#call;
     const isWaiting = (): boolean => this.#stopWaiting === waiting;
@@ -226,7 +238,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#forwarding = forwarding;
     this.#isInFlight = true;
     void link.forward(leaderReplicaId, command, forwarding.signal).then((outcome) => {
-      // This attempt was abandoned because the leader changed.
+      // Ignore the late answer to an attempt that `#awaitOtherLeader` has given up.
       if (this.#forwarding !== forwarding) return;
       this.#forwardingEnded();
       if (!call.isOver) this.#forwarded(outcome);
@@ -234,7 +246,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#awaitOtherLeader(leaderReplicaId);
   }
 
-  /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
+  /**
+   * Gives up the forwarded attempt and retries once another node leads, because a connection to a frozen leader does not break by itself.
+   */
   #awaitOtherLeader(targetReplicaId: number): void {
     const { applyLoop, scheduler } = this.#parts;
     const isOther = (): boolean =>
@@ -291,7 +305,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         this.#tooLarge(outcome.limitBytes);
         return;
       case "failed":
-        // That leader has seen the outcome of all earlier attempts.
+        // This refusal is final even after a lost attempt, because the leader that refused has seen the outcome of all earlier attempts.
         call.reject(remoteError(outcome.failure));
         return;
       default:
@@ -305,7 +319,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const result =
       request === null ? APPLIED : this.#parts.applyLoop.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
-    // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
+    // The stored result has expired before this node caught up, as after a clock jump. Proposing again could apply the call twice, so it
+    // fails with an unknown outcome.
     else call.reject(this.timedOut());
   }
 
@@ -333,7 +348,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #tooNew({ knownLevel }: TooNew): void {
     const { name } = this.#options;
     if (knownLevel < this.#encodedFor) {
-      // This node assumed a higher level than the members support.
+      // This node assumed a higher level than the members support. The call may still work without its newer fields.
       this.#encodedFor = knownLevel;
       this.#command = this.#options.encode(knownLevel);
       if (this.#parts.proposals.levelOf(this.#command) <= knownLevel) {
@@ -351,7 +366,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#refused(new PayloadTooLargeError({ field, limitBytes, actualBytes }));
   }
 
-  /** This attempt was not applied. If an earlier one may have been, retries instead of failing. */
+  /** Fails the call after an attempt was refused. If an earlier attempt may have been applied, that error would mislead, so it retries. */
   #refused(error: Error): void {
     invariant(!this.#isInFlight, "a call was refused while an attempt may still be applied");
     if (this.#isLost) this.#retry();
@@ -365,14 +380,14 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         new OverloadedError({ limitBytes: this.#parts.inFlightBytesMax, inFlightBytes }),
       );
     } else if (reason !== "closed") {
-      // After "closed" the node rejects all its calls with the actual reason.
+      // "closed" needs no action here: the closing node rejects all its calls, with the actual reason.
       this.#retry();
     }
   }
 }
 
 /**
- * Proposes a forwarded call and returns its result. An update goes through `gate` first.
+ * Checks a call on the leader, proposes it, and returns its outcome. An update is validated by `gate` first.
  * @throws {MalformedBytesError} when the bytes are not a call.
  */
 export async function acceptCall(
@@ -381,14 +396,14 @@ export async function acceptCall(
   { gate, unhandled }: { readonly gate: UpdateGate; readonly unhandled: UnhandledCalls },
 ): Promise<Forwarded> {
   const { log, applyLoop, payloadBytesMax } = parts;
-  // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
+  // Check the size again, because the forwarding node may be configured with a larger limit than the leader.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
     return { type: "tooLarge", limitBytes: payloadBytesMax };
   }
   const command = tryDecodeCommand(encoded, log.group);
-  // The command is from a newer version than this node, whatever the other members support.
+  // This node does not know the command's type, so it comes from a newer version.
   if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
-  // All other commands are proposed only by the leader itself.
+  // Other commands, such as checkpoints, are the leader's own decisions, which no other node may submit.
   if (!("requestId" in command || command.type === "StreamWrite")) {
     const expected = "a client call or a stream write";
     throw new MalformedBytesError({ field: "the call", expected, found: command.type });
@@ -399,13 +414,14 @@ export async function acceptCall(
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
     return { type: "failed", failure: failureOf(error) };
   }
-  // During a deployment, a fork may be blocked only by the code of the node that wants to replace it.
+  // Another node wants to replace a fork that is blocked there. During a deployment only that node's code may be at fault, so the leader
+  // refuses if it can run the fork itself.
   if (command.type === "Terminate" && command.isReplaced && (await canRun(command, parts))) {
     const { workflowId } = command;
     const error = new WorkflowAlreadyStartedError({ workflowId, status: "running" });
     return { type: "failed", failure: failureOf(error) };
   }
-  // Propose in the term in which validation started, however long it takes.
+  // Propose in the term in which the checks started. In a later term they could be outdated by another leader's entries.
   const propose = (bytes = encoded): Promise<Forwarded> => proposeIn(term, bytes, parts);
   const admitted = unhandled.concerns(command) ? await unhandled.admit(command) : command;
   if (hasUpdate(command)) return gate.pass(command, propose);
@@ -413,8 +429,8 @@ export async function acceptCall(
 }
 
 /**
- * Whether chunks come from a lost attempt of a step that has ended since. The state refuses them
- * only if it knows the step: while that is pending, or if any of its attempts has written.
+ * True if stream chunks come from a lost attempt of a step that has ended since. The leader must check that, because apply can refuse them
+ * only if the state knows the step: while it is pending, or if any of its attempts has written.
  */
 function isObsolete({ workflowId, key }: StreamWrite, { applyLoop, engine }: GroupParts): boolean {
   const run = applyLoop.machine.activeRun(workflowId);

@@ -4,7 +4,7 @@ import { NOTHING_SET } from "../../machine/queues.ts";
 import { queueRequests } from "../../model/commands/queue-commands.ts";
 import type { CallContext, GroupParts } from "./call-context.ts";
 
-/** Maximum number of keys in a queue's description. */
+/** A queue with more keys than this is described without its counts per key, to keep the answer small. */
 const KEYS_MAX = 100;
 
 /** Changes a queue. New limits replace all the old ones, so it warns of those that the caller may have lifted by accident. */

@@ -93,15 +93,15 @@ import { indexedRows, loadIndex } from "./indexed-reads.ts";
 import { NeedsAttention } from "./needs-attention.ts";
 import { textMatcher } from "./text-search.ts";
 
-/** A run's summary with its pending operations. */
+/** A run's summary with its pending operations, as far as they are known without a replay. */
 export interface RunStatusSummary extends RunSummary {
-  /** Those in the state, and those of the function if the run is cached. */
+  /** The operations that the state records. Those that only the function knows are included if the run is cached. */
   readonly pendingOperations: readonly PendingOperation[];
-  /** Present on a running run that is not cached. */
+  /** Set for an active run that is not cached, whose `pendingOperations` may therefore be incomplete. */
   readonly isEvicted?: true | undefined;
 }
 
-/** Called for each event of a history, in order. */
+/** Called for each event that `describe` reads, in order, so that a caller need not read the history a second time. */
 export type EventVisitor = (event: RunEvent) => void;
 
 interface RunReaderOptions {
@@ -118,24 +118,23 @@ interface SearchOptions {
   readonly isOver: () => boolean;
 }
 
-/** An ended run has nothing to inspect. */
+/** Stands in for the inspection of an ended run, which has no function to ask and waits for nothing. */
 const ENDED: RunInspection = { waitingFor: null, blockingError: null, keys: [] };
-/** The keys with which a graph waits for its nodes, and for the `canStart` of a registered one. */
+/** Matches the keys with which a graph waits for its nodes or their `canStart`. Descriptions hide them, because no user code made them. */
 export const INTERPRETER_WAIT: RegExp = /^(end#\d+\/)?condition(:raftwork[^/]*)?#\d+$/;
 const GATE = /^canStart#\d+\/step:/;
 /** Maximum number of events in one answer. */
 const EVENTS_MAX = 1000;
 /** An answer ends with the event that reaches this size, so that a large history is never in memory at once. */
 const EVENTS_BYTES = 1024 * 1024;
-/** Rows per scan when runs are counted. */
 const COUNTED_ROWS = 1000;
-/** A search gives the thread to other work after this time, in ms. */
+/** A search yields to the event loop after this time, in ms, so that it does not delay the node's runs. */
 const SLICE_MS = 5;
 
-/** Reads of one group on this node. */
+/** Reads runs from this node's state as it is. A caller that needs current data catches up first (`CallContext.read`). */
 export class RunReader {
   readonly #options: RunReaderOptions;
-  /** Time at which a search last got the thread back. */
+  /** Time at which a search last started or resumed, from which `SLICE_MS` is measured. */
   #sliceStartedAt = 0;
 
   constructor(options: RunReaderOptions) {
@@ -147,7 +146,7 @@ export class RunReader {
     return this.#options.applyLoop;
   }
 
-  /** Returns the run index, once it is loaded. */
+  /** Resolves with the in-memory index of all runs, which speeds up counts and filtered lists. The first call reads all run records. */
   loadIndex(): Promise<RunIndex> {
     const { machine, overlay } = this.#options.applyLoop;
     return loadIndex(machine, overlay);
@@ -156,7 +155,7 @@ export class RunReader {
   /** Returns the run index if it is loaded. Otherwise it starts loading it, and returns null. */
   loadedIndex(): RunIndex | null {
     const { runIndex } = this.#options.applyLoop.machine;
-    // A read that needs a corrupt row reports it, and the next read loads the index again.
+    // A failed load can be ignored: a read that needs the corrupt row reports it, and the next read starts the load again.
     if (runIndex === null) void this.loadIndex().catch(() => {});
     return runIndex?.isLoaded === true ? runIndex : null;
   }
@@ -166,18 +165,21 @@ export class RunReader {
     return this.#options.runStatus.blockingError(run);
   }
 
-  /** Returns the error of a fork that a mismatch blocks on this node; null for any other run. */
+  /** Returns the error of a fork that is blocked on this node because its calls differ from its source's; null for any other run. */
   mismatchOf(run: RunName): ForkMismatchError | null {
     const error = this.blockedBy(run);
     return isInstance(error, ForkMismatchError) ? error : null;
   }
 
-  /** For a fork that is blocked here because it does not fit its history: a `from` that avoids the event. Null for any other run. */
+  /**
+   * If a fork is blocked here because its code does not fit its history, a new fork may replace it. Returns a fork point (`from`) that
+   * leaves out the offending event; null if the run cannot be replaced.
+   */
   replacementOf(run: RunName): number | null {
     const error = this.blockedBy(run);
     if (isInstance(error, ForkMismatchError)) return error.from;
     if (!isInstance(error, NonDeterminismError)) return null;
-    // An older leader would terminate the fork even if its own code fits it.
+    // Only this node's code may be at fault. An older leader would terminate the fork even if its own code fits, so offer no replacement.
     if (levelOfAll(this.#options.applyLoop.machine.members().members) < LEVELS.forkKeys)
       return null;
     const found = this.findRun(run.workflowId, run.runNumber);
@@ -194,12 +196,10 @@ export class RunReader {
     )?.find((event) => event.seq === seq);
   }
 
-  /** Returns the command of an ended run's last event. */
   lastCommand(run: RunView): Command {
     return this.lastEvent(run).command;
   }
 
-  /** The last event of a run that has ended. */
   lastEvent(run: RunView): RunEvent {
     const { endSeq, workflowId, runNumber } = run;
     const { applyLoop, group } = this.#options;
@@ -216,7 +216,7 @@ export class RunReader {
     return waitMsOf(run, event, this.#options.applyLoop.overlay);
   }
 
-  /** The same for any run, up to `now` if it still waits; 0 if it has been removed. */
+  /** Returns how long a run waited before it started executing, in ms: up to `now` if it still waits, and 0 if it has been deleted. */
   waitMs({ workflowId, runNumber }: RunName, now: number): number {
     const { machine, overlay } = this.#options.applyLoop;
     const run = machine.findRun(workflowId, runNumber);
@@ -228,14 +228,14 @@ export class RunReader {
   }
 
   /**
-   * Describes a run in full.
+   * Describes a run in full. That reads its whole history and may replay it; `statusSummary` is the cheap alternative.
    * @throws {WorkflowNotFoundError} when it has been deleted meanwhile.
    */
   async describe(found: RunView, visit?: EventVisitor): Promise<DescribedRun> {
     const { runStatus, applyLoop } = this.#options;
     const { workflowId, runNumber } = found;
     const inspection = found.status === "running" ? await runStatus.inspect(found) : ENDED;
-    // While the function was catching up, the run may have ended or the state may have been replaced.
+    // Look the run up again: during the inspection it may have ended, or a snapshot may have replaced the state.
     await applyLoop.loaded();
     const run = applyLoop.machine.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
@@ -356,7 +356,7 @@ export class RunReader {
       counts.set(group, (counts.get(group) ?? 0) + runs);
     };
     if (isIndexed(request)) {
-      // A scan of its own would read the same rows as the load, and slow it down.
+      // Wait for the index, because counting without it would read the same run records as its load, and slow that down.
       if (needsRecords(request)) await this.loadIndex();
       const kinds = this.loadedIndex()?.count(conditions, request.visitor);
       for (const [kind, runs] of kinds ?? []) add(groupOfRun(kind, request.by), runs);
@@ -388,7 +388,7 @@ export class RunReader {
     return counts;
   }
 
-  /** Returns a function that says where a run has a text. */
+  /** Returns a function that finds the search text in a run, and returns the matching field with an excerpt. */
   matcher(text: TextCondition): (name: RunName) => RunMatch | null {
     const matchOf = this.#textMatcher(text);
     return ({ workflowId, runNumber }) => {
@@ -401,7 +401,7 @@ export class RunReader {
     const attention = this.#needsAttention();
     return textMatcher<RunView>(text, {
       attributesOf: (run) => attributesOf(this.#options.applyLoop.overlay, run),
-      // A failed run keeps its error after it was repaired.
+      // A failed run can be found by its error even after a fork or a dismissal, when it no longer needs attention.
       errorOf: (run) =>
         attention.rootCauseOf(run, run.status === "failed" ? "failed" : attention.reasonOf(run)),
     });
@@ -426,7 +426,7 @@ export class RunReader {
     };
   }
 
-  /** Performs the scans of a search. Once `isOver` returns true, the scans find nothing. */
+  /** Performs the scans that a search asks for. Once the caller has given up (`isOver`), they return no rows, which ends the search. */
   async #runSearch<T>(
     search: Search<T>,
     { conditions, needsAttention, isOver }: SearchOptions,
@@ -458,7 +458,7 @@ export class RunReader {
     return next.value;
   }
 
-  /** Returns the rows of a scan that may match, if memory has them or tells where they are; null if the whole scan is needed. */
+  /** Returns the rows of a scan that may match, using the active runs in memory or the run index; null if the whole scan is needed. */
   async #knownRows(
     scan: ListingScan,
     conditions: RunConditions,
@@ -475,7 +475,6 @@ export class RunReader {
     return indexedRows({ ...scan, status }, conditions, { index, state: overlay });
   }
 
-  /** Counts the runs that need attention. */
   countNeedsLook(): LookCounts {
     return this.#needsAttention().counts();
   }
@@ -617,10 +616,10 @@ export class RunReader {
     const { machine } = this.#options.applyLoop;
     const isOfGraph = this.#options.runStatus.isGraph(run);
     const known = new Set(isOfGraph ? keys.filter((key) => !INTERPRETER_WAIT.test(key)) : keys);
-    // A run may have thousands of children, and their rows have nothing to add.
+    // Children are noted so that their rows are not read: a run may have thousands, and the rows add nothing to a description.
     const children = new Set<string>();
     for (const { key, child } of machine.pendingOperations(run)) {
-      // The queue entry of an admitted run is not something that it waits for.
+      // These rows are bookkeeping, not something that the run waits for: its admission by a queue, its dead letters, and its open sagas.
       if (key === QUEUE_SLOT_KEY || key === DEAD_LETTERS_KEY) continue;
       if (key.startsWith(OPEN_SAGA_PREFIX)) continue;
       if (child !== undefined) children.add(key);
@@ -630,7 +629,7 @@ export class RunReader {
       isOfGraph &&
       keys.some((key) => key.startsWith("condition#")) &&
       [...known].every((key) => key === "$timeout");
-    // Nothing else keeps a graph open.
+    // A graph that waits with no running node and no dead letter can only be waiting for a node's `canStart`, so show that.
     if (isIdle && machine.operation(run, DEAD_LETTERS_KEY) === undefined) known.add("$canStart");
     return [...known].map((key) => {
       const state = children.has(key) ? undefined : machine.operation(run, key);
@@ -672,7 +671,7 @@ function queueEntryOf(run: ActiveRun | undefined, runNumber: number): QueueEntry
   return waitingQueueEntry(run) ?? run.pending(QUEUE_SLOT_KEY)?.place;
 }
 
-/** `$timeout` and `$start` are timers of the run itself. */
+/** Returns the kind to show for a pending operation. Keys with `$`, such as `$timeout`, are the engine's own and lack the usual form. */
 function kindOf(key: string): string {
   if (key.startsWith(INHERITED_CHILD_PREFIX)) return "child";
   return key.startsWith("$") ? key.slice(1) : parseOperationKey(key).kind;
@@ -696,11 +695,11 @@ function noteVariable(
 // Listings take running runs from memory. On disk their rows lie among the deleted rows of recently ended runs, and skipping those takes
 // longer than checking each active run.
 
-/** With more active runs than this, a disk scan finds enough quickly. */
+/** Above this many active runs, a disk scan fills a page sooner than a pass over all of them in memory. */
 const ACTIVE_MAX = 50_000;
 const NO_VALUE = new Uint8Array(0);
 
-/** Returns the rows that a scan of running runs would find, without other workflows and earlier periods; null if the scan is needed. */
+/** Answers a scan of running runs from memory, leaving out those that the conditions exclude; null if the disk must be scanned. */
 export function runningRows(
   machine: Pick<Machine, "activeRuns" | "activeRunCount">,
   { status, span, range, limit }: ListingScan,
@@ -718,7 +717,8 @@ export function runningRows(
     if (startedAt < from || (last !== null && startedAt > last)) return false;
     return startedAt !== last || compareUtf8(keyOf(run), range.lt) < 0;
   };
-  // Runs come in start order, so the oldest of the last `limit` matches is a lower bound for the result.
+  // Building and sorting keys is costly, so first find the earliest start time on the page. Active runs come in start order, so it is that
+  // of the oldest of the last `limit` matches, which this ring buffer keeps.
   const newest = new Float64Array(limit);
   let count = 0;
   for (const run of machine.activeRuns()) {
@@ -735,7 +735,10 @@ export function runningRows(
   return keys.slice(0, limit).map((key) => ({ key, value: NO_VALUE }));
 }
 
-/** Joins the parts of each variable. A cancelled or terminated agent cannot withdraw its approval requests, so they are left out here. */
+/**
+ * Returns each variable's value, joined from its assignment and later appends. An AI agent lists its open approval requests in a variable,
+ * and cannot clear it when it is cancelled or terminated. So for an ended run that variable is shown as empty.
+ */
 function shownVariables(
   variables: ReadonlyMap<string, VariablePart[]>,
   isRunning: boolean,
@@ -743,7 +746,7 @@ function shownVariables(
   const shown = new Map([...variables].map(([name, parts]) => [name, joinedPayload(parts, name)]));
   const field = APPROVALS_VARIABLE;
   const payload = isRunning ? undefined : shown.get(field);
-  // Another workflow may have a variable of this name. An agent's has tool calls by UUID.
+  // Another workflow may have a variable of this name, so check that it looks like an agent's: tool calls keyed by UUID.
   const [id = "", call] =
     Object.entries((payload && decodeWithoutTypes(payload, field)) ?? {})[0] ?? [];
   if (id.length === 36 && "toolCallId" in Object(call))

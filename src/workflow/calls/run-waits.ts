@@ -29,11 +29,11 @@ interface EndWait {
   readonly call: BoundedCall<RunEnding>;
   /** Whether to follow the run across continue-as-new. */
   readonly follow: boolean;
-  /** The run that is currently awaited. */
+  /** The awaited run. With `follow`, it moves on to each continuation. */
   run: RunName;
 }
 
-/** The waits for the runs of one group. */
+/** Keeps the calls that wait for a run's end or next event, and answers them when this node applies it. */
 export class RunWaits {
   readonly #context: CallContext;
   /** Calls that wait for the end of a run, by workflow id. Nearly always there is one, for which a Set would be costly. */
@@ -50,7 +50,7 @@ export class RunWaits {
     return this.#context.wait<RunEnding>(bounds, (call) => {
       let wait = target.runNumber === null ? null : this.#awaitEnd(target, call);
       if (wait === null) {
-        // For the newest run of an id, or one not known here yet, this node must catch up with the majority first.
+        // This node may lag. It catches up before it decides which run of an id is the newest, or that a run does not exist.
         this.#context.whenCaughtUp(call, () => {
           wait = this.#awaitEnd(target, call);
           if (wait === null) call.reject(new WorkflowNotFoundError(target));
@@ -78,7 +78,7 @@ export class RunWaits {
     const run = foundRun(applyLoop.machine, target);
     let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
     if (request.wait && run.status === "running" && run.historyLength <= request.from) {
-      // Waits as long as the run lives, unless the caller aborts.
+      // The next event may take arbitrarily long, so the timeout applies only to the reads before and after this wait.
       await context.until(bounds.abortSignal, (call) =>
         subscribe(this.#followers, runKeyOf(run), call),
       );
@@ -124,12 +124,12 @@ export class RunWaits {
     if (isLast) this.#waiters.delete(workflowId);
   }
 
-  /** An event was appended to the history of a run. */
+  /** Wakes the calls that wait for a run's next event. This runs for every event, so it builds no key unless a call waits. */
   eventAppended(run: RunName): void {
     if (this.#followers.size > 0) this.#wakeFollowers(run);
   }
 
-  /** Called once a run's end is in the state. */
+  /** Answers the calls that wait for a run's end, or moves them on to its continuation. Called once the end is in the state. */
   runEnded({ run, status, event }: RunEndedEffect): void {
     const waits = this.#takeWaits(run);
     if (waits.length > 0) {
@@ -143,10 +143,10 @@ export class RunWaits {
     this.eventAppended(run);
   }
 
-  /** Called for a run that was active here and is missing from the state after a snapshot. */
+  /** Handles the waits for a run that a snapshot shows to be deleted. Its outcome is lost, so they fail unless they can follow it. */
   forgotten(run: RunName): void {
     for (const wait of this.#takeWaits(run)) {
-      // Another run may have its number by now. Only a later run of its chain is its continuation.
+      // A run found under the same number is an unrelated one that reuses it. Only a higher number can be the continuation.
       const { machine } = this.#context.parts.applyLoop;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
@@ -174,7 +174,7 @@ export class RunWaits {
     return waits;
   }
 
-  /** Subscribes to the run of a wait, or answers it. */
+  /** Subscribes a wait if its run is active, and answers it if the run has ended. Returns false if the run does not exist. */
   #await(wait: EndWait): boolean {
     const { applyLoop, reader } = this.#context.parts;
     const { workflowId, runNumber } = wait.run;
@@ -248,18 +248,18 @@ export function subscribe<T>(
  */
 export interface RunWatcher {
   runStarted?(run: ActiveRun): void;
-  /** An event was appended to the history of a run that continues. */
+  /** Called for each event of a run between its start and its end. */
   eventAppended?(run: ActiveRun, event: RunEvent): void;
   runEnded?(ended: RunEndedEffect): void;
   /** An ended run was deleted or dismissed, or what it owes has changed. */
   endedRunChanged?(run: { readonly workflowId: string }): void;
-  /** A run is blocked on this node. */
+  /** Called when a run's executor stops on this node, for example at a divergence. Other nodes may not be affected. */
   runBlocked?(run: ActiveRun): void;
   /** This node computed a value that differs from the committed one. */
   determinismMismatch?(run: ActiveRun): void;
 }
 
-/** The watchers of one group. */
+/** Passes the engine's events to any number of watchers, since the engine has a single listener. */
 export class RunWatchers {
   /** Copy-on-write, because a watcher may be removed while it is being called. */
   #all: readonly RunWatcher[] = [];

@@ -16,8 +16,10 @@ import { controlRun } from "./run-calls.ts";
 const LISTED_MAX = 3;
 
 /**
- * Applies an operator's decision to a step.
- * @throws {StepNotParkedError} @throws {RunEndedError} @throws {WorkflowNotFoundError}
+ * Retries, completes or fails one parked step for an operator. A retry also works for a step that waits for its next attempt.
+ * @throws {StepNotParkedError}
+ * @throws {RunEndedError}
+ * @throws {WorkflowNotFoundError}
  */
 export async function settleStep(
   context: CallContext,
@@ -31,7 +33,7 @@ export async function settleStep(
   const { step, action } = request;
   const requestId = context.requestId(bounds);
   const type = action === "retry" ? "Resume" : "StepSettled";
-  // A repeat would find no step, or the next one of the same name.
+  // Recognize a repeated call first. Its step is no longer parked, so the lookup below would fail, or hit the next step of that name.
   const first = applyLoop.machine.requestResult({ type, workflowId, requestId });
   if (first?.type === "call" && first.outcome === "done") return;
   const run = foundRun(applyLoop.machine, target);
@@ -39,7 +41,7 @@ export async function settleStep(
   if (run.status !== "running")
     throw new RunEndedError({ workflowId, call: name, status: run.status });
   const refusal = (found: string): Error => new StepNotParkedError({ workflowId, step, found });
-  // The function would not get the outcome, and the code that unblocks it may not have the step.
+  // A blocked run would not consume the outcome, and the code that unblocks it may not have this step, so the outcome would not fit.
   if (action !== "retry" && (await engine.runStatus.inspect(run)).waitingFor === "blocked")
     throw refusal("that its run is blocked; deploy code that fits the run first");
   const key = keyOf(run, request, applyLoop.machine, refusal);
@@ -64,7 +66,7 @@ export async function settleStep(
   if (request.action === "complete") {
     if (parking?.refusesValue === true)
       throw refusal("a model call or a computed variable, which can only be retried or failed");
-    // A value of a type that cannot be restored would block the run, and could not be taken back.
+    // Decode the value as a test. Once committed, a value that cannot be decoded would block the run, and could not be taken back.
     decodePayload(request.payload, "completeStep: value");
     outcome = { type: "value", payload: request.payload };
   } else {
@@ -98,7 +100,7 @@ export async function retryRun(
   if (hasSteps)
     await controlRun(context, { type: "Resume", ...target, reason: "", onlySteps: true }, bounds);
   else refuseIfParked(run, applyLoop.machine);
-  // The state may not have a dead letter yet, and this node may not have the graph.
+  // Either sign of a graph can be missing: this node may lack the definition, and the leader may not have recorded a dead letter yet.
   const isGraph = engine.runStatus.isGraph(run) || reader.statusSummary(run)?.deadLetters;
   if (!isGraph || run.status !== "running") return;
   if ((await engine.runStatus.inspect(run)).waitingFor === "blocked") return;

@@ -47,12 +47,12 @@ const UPGRADE_RETRY_DELAY_MS = 1000;
 /** Approximate limit on the row bytes of one answer. */
 const ANSWER_BYTES = 256 * 1024;
 
-/** The streams of one group on this node. */
+/** Writes and reads the streams through which running steps publish chunks, such as a model's tokens. */
 export class StreamCalls implements StreamSink {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
   readonly #context: CallContext;
-  /** Readers that wait for more, by run. */
+  /** Readers that have reached the end of a stream and wait for its next chunk, by `runKeyOf`. */
   readonly #readers = new ChurnMap<string, Set<Reader>>();
 
   constructor(context: CallContext) {
@@ -66,7 +66,7 @@ export class StreamCalls implements StreamSink {
     const bounds = { timeoutMs: undefined, abortSignal };
     const encoded = encodeCommand(command);
     for (;;) {
-      // The leader may run a version that does not know this command.
+      // During a rolling upgrade a member may not know this command yet. The write then waits instead of failing its step.
       while (proposals.levelOf(encoded) > proposals.knownLevel) {
         await this.#pause(UPGRADE_RETRY_DELAY_MS, abortSignal);
       }
@@ -126,12 +126,12 @@ export class StreamCalls implements StreamSink {
     if (this.#readers.size > 0) this.#wake(runKeyOf(run), names);
   }
 
-  /** Wakes the readers of a run that has ended. */
+  /** Wakes the readers of a run that has ended, so that they learn that its streams are complete. */
   runEnded(run: RunName): void {
     if (this.#readers.size > 0) this.#wake(runKeyOf(run));
   }
 
-  /** Wakes all readers, because a snapshot replaced the state. */
+  /** Wakes all readers after a snapshot, which may have added chunks without reporting them. */
   stateLoaded(): void {
     const readers = Array.from(this.#readers.values(), (some) => [...some]).flat();
     for (const { call } of readers) call.resolve();

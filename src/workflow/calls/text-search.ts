@@ -4,7 +4,7 @@ import type { ListedRun, TextCondition } from "../../model/run-query.ts";
 import type { Attribute } from "../../model/state/attribute.ts";
 import { excerptOf, patternOf, type RunMatch } from "../../util/search-text.ts";
 
-/** Reads the parts of a run that are values. */
+/** Reads a run's attributes and error. They are functions because each may cost a read of the state. */
 interface RunValues<Run> {
   readonly attributesOf: (run: Run) => readonly Attribute[];
   readonly errorOf: (run: Run) => string | null;

@@ -1,5 +1,6 @@
 /**
- * UpdateCalls sends updates from this node and waits for their results. UpdateGate validates updates on the leader.
+ * UpdateCalls sends updates from this node and waits for their results. UpdateGate validates updates on the leader: an update's handler may
+ * have a *validator*, which can refuse the update before anything is written.
  *
  * Invariant: a result comes only from the log, so all callers get the same one.
  */
@@ -52,10 +53,10 @@ interface Wait {
   readonly call: BoundedCall<Outcome>;
 }
 
-/** The updates of one group on this node. */
+/** The caller's side of an update: `start` gets it accepted, and `outcome` waits for its handler's result, on any node. */
 export class UpdateCalls {
   readonly #context: CallContext;
-  /** By workflow id and request id. */
+  /** The calls that wait for an update's result, by workflow id and request id (`nameOf`). */
   readonly #waits = new ChurnMap<string, Set<Wait>>();
 
   constructor(context: CallContext) {
@@ -111,7 +112,8 @@ export class UpdateCalls {
     const { runNumber, answerSeq, heldBy } = record;
     const run = applyLoop.machine.findRun(workflowId, runNumber);
     if (run === undefined && heldBy !== undefined) {
-      // The run that answered is gone. Its fork has handled the update again, under an id of its own.
+      // The run that answered has been deleted, but the request is retained with its fork (the stored field `heldBy`). The fork has handled
+      // the update again under a derived id, so use that result.
       const fork = applyLoop.machine.findRun(workflowId, heldBy);
       const requestId = fork && mixed(update.requestId, fork.runId);
       return requestId !== undefined && this.#await({ ...update, requestId }, call, isCaughtUp);
@@ -119,7 +121,8 @@ export class UpdateCalls {
     const isRunning = run?.status === "running";
     const isCutShort = !isRunning && (answerSeq === undefined || run?.cancelRequested === true);
     if (!isCaughtUp && (isCutShort || record.outcome !== "done")) {
-      // The id may be free, and may have been accepted again through another node.
+      // An update that was refused or left unhandled may be sent again with its id. That may have happened through another node, so catch
+      // up before reporting the old outcome.
       const again = (): void => {
         if (!call.isOver && !this.#await(update, call, true))
           call.reject(endedWithoutResult(update));
@@ -135,14 +138,13 @@ export class UpdateCalls {
     return true;
   }
 
-  /** Unsubscribes a call. */
   #awaitNoMore(update: AwaitedUpdate, call: BoundedCall<Outcome>): void {
     const waits = this.#waits.get(nameOf(update)) ?? new Set();
     for (const wait of waits) if (wait.call === call) waits.delete(wait);
     if (waits.size === 0) this.#waits.delete(nameOf(update));
   }
 
-  /** Called when the result of an update is in the state. */
+  /** Answers the calls that wait for an update, once its result is in the state. */
   completed(command: UpdateCompleted): void {
     const waits = this.#waits.get(nameOf(command));
     if (waits === undefined) return;
@@ -156,7 +158,7 @@ export class UpdateCalls {
     this.#checkAgain((update) => update.workflowId === run.workflowId);
   }
 
-  /** The state was replaced by a snapshot. */
+  /** Checks all waits again after a snapshot, which may contain results that were never reported as events. */
   stateLoaded(): void {
     this.#checkAgain(() => true);
   }
@@ -191,7 +193,7 @@ function endedWithoutResult({ workflowId, name }: AwaitedUpdate): RunEndedError 
   return new RunEndedError({ workflowId, call, status: "ended without it" });
 }
 
-/** True for the calls that go through the UpdateGate. */
+/** True for an update, and for a start that carries one. The leader must pass both through the UpdateGate. */
 export function hasUpdate(
   call: Command,
 ): call is Update | (RunStart & Required<Pick<RunStart, "update">>) {
@@ -200,12 +202,12 @@ export function hasUpdate(
 
 /** Validation timeout in ms. After it the update is retried, at the current leader. */
 const VALIDATION_MS = 5000;
-/** A number that no run has. */
+/** A number that no run has. An update that is addressed to it is certain to be refused by apply. */
 const NO_RUN = Number.MAX_SAFE_INTEGER;
 
-/** An update that may be proposed. */
+/** The gate's permission to propose an update, with the fields to change first, such as an input that a schema has transformed. */
 interface Passed<Call = Update> {
-  /** The next update need not wait for this one. */
+  /** True if the next update may enter the gate before this one is committed, for example because this one has no validator. */
   readonly isFree: boolean;
   readonly changes?: Partial<Call> | undefined;
 }
@@ -218,7 +220,7 @@ interface Passed<Call = Update> {
  */
 export class UpdateGate {
   readonly #context: CallContext;
-  /** The tail of each queue. It resolves when the next update may enter. */
+  /** For each workflow id, a promise that resolves when the last update in its queue leaves the gate. */
   readonly #tails = new ChurnMap<string, Promise<void>>();
 
   constructor(context: CallContext) {
@@ -278,11 +280,11 @@ export class UpdateGate {
     const isRepeat = first?.type === "start" && first.outcome !== "closing";
     if (isRepeat || run?.status !== "running" || decideStart(start, run) !== "existing")
       return { isFree: false, changes: { update } };
-    // Apply refuses it, and the caller waits for the end of the run.
+    // The run is ending, so there is nothing to validate: apply refuses the start, and the caller repeats it after the run's end.
     if (run.flags & RUN_FLAGS.closing || mustAwaitEnd(start, machine.activeRun(run.workflowId)))
       return { isFree: true, changes: { update } };
     const passed = await this.#validated({ ...message, payload: sent }).catch((error: unknown) => {
-      // The next run gets the update.
+      // The run's function has just ended. Null makes the caller retry, so that the next run gets the update.
       if (error instanceof RunEndedError) return null;
       throw error;
     });
@@ -292,17 +294,21 @@ export class UpdateGate {
     return { isFree: passed.isFree, changes: { update: { ...update, payload, validatedBy } } };
   }
 
-  /** Validates an update; rejects if it is refused. Null if no node answered, or the run is not ready. */
+  /**
+   * Validates an update, and rejects if it is refused. Returns null, so that the caller retries, if no node answered or the run is not
+   * ready.
+   */
   async #validated(update: Update): Promise<Passed | null> {
     const { applyLoop } = this.#context.parts;
     const { name, payload: input } = update;
     const run = applyLoop.machine.targetRun(update);
     const isOther = update.workflowName !== undefined && update.workflowName !== run?.workflowName;
-    // The state machine refuses these itself. A run that starts meanwhile must not get the update.
+    // Apply refuses an update without a matching active run. Pin its run number, or a run that starts meanwhile would get it unvalidated.
     if (run?.status !== "running" || isOther) {
       return { isFree: true, changes: { runNumber: run?.runNumber ?? NO_RUN, follow: undefined } };
     }
-    // It answers a repeat too. A refused update may be sent again with its id.
+    // A repeat needs no validation, because apply answers it with the first result. The exception is a refused update with an id of the
+    // sender's (`keepId`), which counts as new.
     const first = applyLoop.machine.requestResult(update);
     if (first?.type === "call" && (first.outcome === "done" || update.keepId !== true)) {
       return { isFree: true };
