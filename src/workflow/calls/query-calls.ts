@@ -1,8 +1,11 @@
 /**
- * QueryCalls queries the functions of runs: on this node if it can run them, otherwise on the leader, then on the other nodes that have
- * the definition.
+ * QueryCalls queries the functions of runs: on this node if it can run them, otherwise on the leader, then on the other nodes that have the
+ * definition. An ended run is replayed for that. An empty answer (`QUERY_NEXT_RUN`) means that the run cannot answer yet.
  *
- * Invariant: unless the query is local, its answer reflects everything that was acknowledged before the query, whichever node gives it.
+ * The engine sends its own questions to runs and nodes the same way, as queries with reserved names (`raftwork:...`).
+ *
+ * Invariant: unless the caller asks for a local read, an answer reflects everything that was acknowledged before the query, whichever node
+ * gives it.
  */
 
 import type { PendingOperation } from "../../api/description.ts";
@@ -55,22 +58,22 @@ import {
   ownStats,
 } from "./node-stats.ts";
 
-/** Result of a query on this node. */
+/** Result of a query on this node. It is never "moved" (the run ended or was reloaded meanwhile), because `#ask` retries that. */
 type OwnAnswer = Exclude<QueryResult<Uint8Array>, { readonly type: "moved" }>;
 
-/** Retry delay in ms for a run that is about to continue as new, which usually takes less. */
+/** Delay before a query with an empty answer is repeated, in ms. It is short because the usual cause, a continuation, takes one commit. */
 const NEXT_RUN_MS = 2;
-/** Retry delay in ms for a run whose marker no leader has answered. */
+/** Retry delay in ms while this node has only guessed a marker's branch. It cannot answer until a leader has recorded the marker. */
 const NEXT_LEADER_MS = 50;
-/** Time that the leader gets to report why steps wait, in ms. */
+/** Time that another node gets to report on its steps, in ms. It is short because the callers can do without the report. */
 const WAITS_MS = 1000;
 
-/** Queries to the runs of one group. */
+/** Asks runs and other nodes, and answers the queries that other nodes send here. */
 export class QueryCalls {
   readonly #parts: GroupParts;
   readonly #endedRuns: EndedRuns;
   readonly #others: RemoteQueries;
-  /** Ended graphs are replayed one at a time, in the order of their ends. */
+  /** The last replay that `emitLastGraphEvents` has queued. They are chained so that graphs report in the order of their ends. */
   #graphReplays: Promise<void> = Promise.resolve();
   #isClosed = false;
   readonly #openedAt: number;
@@ -96,7 +99,7 @@ export class QueryCalls {
     await applyLoop.readable(bounds);
     for (;;) {
       const run = foundRun(applyLoop.machine, target);
-      // If the newest run has continued as new, its successor was deleted.
+      // If the last run found has continued as new, its successor was deleted. Following it would never end, so it answers itself.
       const follow =
         (target.follow ?? target.runNumber === null) && run.status !== "continuedAsNew";
       const leftMs = until - scheduler.now();
@@ -136,18 +139,21 @@ export class QueryCalls {
     return { type: "value", payload };
   }
 
-  /** Replays an ended run on any node that can, and returns the verdict on its messages; null if the replay lacks a step that had started. */
+  /**
+   * Replays an ended run on any node that can, and returns the verdict on its messages. Returns null if the replay does not reach a step
+   * that the run had started, because the code has then changed and its verdict cannot be trusted.
+   */
   async verdictOf(run: RunView): Promise<MessageVerdict | null> {
     const input = encodePayload(true, { field: "input", limitBytes: Infinity });
     const question = { type: "query", name: UNHANDLED, input } as const;
     const answer = decodePayload(await this.queryRun(run, question, SETTLEMENT_MS), UNHANDLED);
-    // An older node knows only the unhandled messages.
+    // An older node answers with the bare ranges of unhandled messages instead of a verdict object.
     return Array.isArray(answer)
       ? { unhandled: answer as SeqRange[] }
       : (answer as MessageVerdict | null);
   }
 
-  /** Returns the open run to which apply would give a settlement: the run that made the promise, or a fork that takes its links. */
+  /** Returns the active run to which apply would give a promise's value: the run that made the promise, or a fork that has inherited it. */
   #consumerOf({ workflowId, runNumber, key }: RunName & { readonly key: string }): RunView {
     const { applyLoop, reader } = this.#parts;
     const maker = applyLoop.machine.findRun(workflowId, runNumber);
@@ -225,7 +231,7 @@ export class QueryCalls {
     try {
       await applyLoop.caughtUp();
       const run = foundRun(applyLoop.machine, request);
-      // An older leader would propose the update with its original input.
+      // A schema may transform an update's input, but an older leader would propose the original. So decline while a member is that old.
       const isTooNew =
         request.type === "validation" &&
         this.#schemaOf(run, request) !== undefined &&
@@ -248,7 +254,7 @@ export class QueryCalls {
     for (const nodeId of this.#others.nodesWithDefinition(run)) {
       const response = await link?.query(nodeId, probe, timeoutMs).catch(() => undefined);
       const answer = response === undefined ? null : decodeQueryResponse(response);
-      // Only a node that has replayed the run knows that it has no such handler.
+      // This error is the positive answer: only a node that has replayed the run knows that it has no handler for the probe.
       if (answer?.type === "failed" && answer.failure.code === "ERR_HANDLER_NOT_FOUND")
         return nodeId;
     }
@@ -280,7 +286,10 @@ export class QueryCalls {
     return awaited ?? [];
   }
 
-  /** Returns one step queue, or all for null, from the leader; null if it does not report them. A local read asks no other node. */
+  /**
+   * Describes one step queue, or all if `queue` is null. Only the leader knows them, so the result is null if it does not answer, or for a
+   * local read on another node.
+   */
   async stepQueues(
     queue: string | null,
     bounds: ReadBounds,
@@ -334,7 +343,7 @@ export class QueryCalls {
       const answer = response === undefined ? null : decodeQueryResponse(response);
       return answer?.type === "answered" ? decode(answer.answer) : null;
     } catch {
-      // The node is unreachable, or its version does not know the request.
+      // The node is unreachable, or its version does not know the request. These reports are optional, so neither is an error.
       return null;
     }
   }
@@ -354,7 +363,10 @@ export class QueryCalls {
     });
   }
 
-  /** Emits the remaining events of a graph that ended before its function here had caught up. Does nothing without a listener. */
+  /**
+   * A graph's function emits events for listeners as it executes. If the run ended before the function on this node had caught up, this
+   * replays the run to emit the remaining events.
+   */
   emitLastGraphEvents(run: ActiveRun, progress: RunProgress): void {
     const { registry, settings, applyLoop, logger } = this.#parts;
     const definition = registry.get(run.workflowName, run.workflowVersion);
@@ -381,7 +393,7 @@ export class QueryCalls {
     });
   }
 
-  /** Releases the cached ended runs. */
+  /** Stops retrying queries, and releases the executors that are cached for queries to ended runs. */
   close(): void {
     this.#isClosed = true;
     this.#endedRuns.close();
@@ -415,7 +427,10 @@ export class QueryCalls {
     );
   }
 
-  /** Returns the state of a graph. If the input or the graph's answer is the index of an event, replays the run up to there. */
+  /**
+   * Returns a graph's state, now or at an earlier point. The function has only its latest state, so an earlier one needs a replay up to an
+   * event. The caller names that event's index, or names an execution of a graph node, for which the graph answers with the index.
+   */
   async #stateOf(run: RunView, question: Question): Promise<OwnAnswer> {
     const { registry, settings } = this.#parts;
     const definition = registry.get(run.workflowName, run.workflowVersion);
@@ -453,7 +468,7 @@ export class QueryCalls {
     let schema: StandardSchemaV1 | undefined;
     const own = await this.#ask(run, question, ({ operations }) => {
       schema = operations.promiseSchemas?.get(key);
-      // A fork that has not made the promise yet does not know its schema.
+      // A fork that has not made the promise yet does not know its schema, so it gives the empty answer for "not yet".
       return isFork === true && !operations.isCreated(key) ? new Uint8Array(0) : payload;
     });
     if (own.type !== "answered" || schema === undefined) return own;
@@ -493,10 +508,11 @@ export class QueryCalls {
         await engine.afterTurn();
         throw error;
       });
-      // An accepted update need not wait: its caller gets the result from the log.
+      // Leave the run's turn before the caller's code continues, or that code's unhandled rejections would count as the run's. An accepted
+      // update need not wait, because its caller gets the result from the log.
       if (question.type === "query" || response.type === "unable") await engine.afterTurn();
       if (response.type !== "moved") return response;
-      // The change that moved the run may still be in progress in this macrotask.
+      // "moved" means that the run ended or lost its executor meanwhile. Let that change finish before looking the run up again.
       await new Promise<void>((resolve) => {
         scheduler.setImmediate(resolve);
       });
@@ -527,17 +543,17 @@ export class QueryCalls {
   }
 }
 
-/** Name of a query that no workflow handles. */
+/** Name of a query that no workflow handles. It makes a node replay a run, which shows whether that node's code fits the history. */
 const PROBE = "raftwork:probe";
-/** Asks a node, and no run, which runs its steps wait for. An older node finds no run with this id. */
+/** Name of the query that asks a node which runs its steps wait for. It is also sent as the workflow id, so an older node finds no run. */
 const AWAITED = "raftwork:awaited";
-/** Asks the leader for its step queues, in the same way. */
+/** Name of the query that asks the leader for its step queues. Like `AWAITED`, it addresses a node and not a run. */
 const STEP_QUEUES = "raftwork:stepQueues";
 /** Name of the query for the messages that an ended run has not handled. */
 const UNHANDLED = "raftwork:unhandled";
 /** Name of the query that applies a promise's schema. Its input is the key and the encoded value. */
 const SETTLEMENT = "raftwork:settlement";
-/** Time that other nodes get to answer it for a run's call, in ms. The call is retried afterwards. */
+/** Time that other nodes get to answer `SETTLEMENT` or `UNHANDLED` when no client's timeout applies, in ms. */
 const SETTLEMENT_MS = 5000;
 
 /** Returns the events that a function gets: none after a pause that was never resumed. */
@@ -554,7 +570,7 @@ const IN_FLIGHT_MAX = 64;
 /** Combined result from the other nodes. */
 type OthersAnswer =
   | { readonly type: "answered"; readonly answer: Uint8Array }
-  /** None of them answered. `failure` is the error of one that has the definition. */
+  /** No node answered. `failure` is the error of the last node that could not be reached; null if all were merely unable. */
   | { readonly type: "unable"; readonly failure: Error | null };
 
 /** Sends queries to other nodes, the leader first. */
@@ -585,7 +601,7 @@ class RemoteQueries {
     return { type: "unable", failure };
   }
 
-  /** Returns null if that node cannot run the function, and an error if it did not answer. */
+  /** Returns a node's answer; null if the node cannot run the function, and an error if it did not respond. */
   async #queryNode(
     nodeId: string,
     encoded: Uint8Array,
@@ -605,7 +621,7 @@ class RemoteQueries {
   ): Promise<Uint8Array | Error> {
     if (this.#inFlight < IN_FLIGHT_MAX) this.#inFlight += 1;
     else {
-      // A query that finishes passes its slot to the first one in the queue.
+      // A query that finishes wakes the first waiter instead of lowering `#inFlight`, so the waiter does not raise it.
       await new Promise<void>((resolve) => {
         this.#queue.push(resolve);
       });
@@ -642,10 +658,8 @@ class RemoteQueries {
   }
 }
 
-/** A query to one run. */
 interface QueryMessage extends RunName, Question {}
 
-/** A node's response. */
 type QueryResponse =
   /** An encoded payload, or QUERY_NEXT_RUN. */
   | { readonly type: "answered"; readonly answer: Uint8Array }
@@ -655,14 +669,13 @@ type QueryResponse =
 
 const OUTCOMES: readonly QueryResponse["type"][] = ["answered", "failed", "unable"];
 
-/** Encodes a query. */
 function encodeQuery(request: QueryMessage): Uint8Array {
   const validates = request.type === "validation" ? true : null;
   const follow = request.follow === true ? true : null;
   return raftwork.AskRequest.encode({ ...request, validates, follow }).finish();
 }
 
-/** Decodes a query; `input` is a view. @throws {MalformedBytesError} */
+/** Decodes a query. Its `input` shares memory with `encoded`. @throws {MalformedBytesError} */
 export function decodeQuery(encoded: Uint8Array): QueryMessage {
   const wire = decodeWith("AskRequest", () => raftwork.AskRequest.decode(encoded));
   return {
@@ -675,7 +688,6 @@ export function decodeQuery(encoded: Uint8Array): QueryMessage {
   };
 }
 
-/** Encodes a response. */
 function encodeQueryResponse(answer: QueryResponse): Uint8Array {
   return raftwork.AskAnswer.encode({
     outcome: OUTCOMES.indexOf(answer.type),
@@ -684,7 +696,6 @@ function encodeQueryResponse(answer: QueryResponse): Uint8Array {
   }).finish();
 }
 
-/** Decodes a response. @throws {MalformedBytesError} */
 function decodeQueryResponse(encoded: Uint8Array): QueryResponse {
   const wire = decodeWith("AskAnswer", () => raftwork.AskAnswer.decode(encoded));
   const type = choice(OUTCOMES, wire.outcome, "AskAnswer.outcome");

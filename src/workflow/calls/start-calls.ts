@@ -20,11 +20,13 @@ import { startAnswer } from "./call-answers.ts";
 import type { CallContext, GroupParts } from "./call-context.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 
-/** Time that the last attempt gets, in ms; at most half of the call's. */
+/**
+ * Time reserved for the last attempt, in ms, so that waiting for an ending run does not use up the call's timeout. At most half of that.
+ */
 const LAST_ATTEMPT_MS = 1000;
 /** Range of the interval at which a waiting start checks the ending run, in ms. */
 const [CHECK_MS_MIN, CHECK_MS_MAX] = [20, 500];
-/** Monotonic time from which the leader is asked again to load a run, however many starts wait for it. */
+/** For each ending run, the earliest time to ask the leader again to load it. Shared, so that many waiting starts send one request. */
 const nextLoads = new WeakMap<object, number>();
 const NOT_ENDED =
   "the run is ending, but has not ended in time for a start; the start goes to this run, which may not handle it";
@@ -124,7 +126,9 @@ function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
   });
 }
 
-/** True if a start has a signal, or asks for a new run after a cancelled one. */
+/**
+ * True if a start should wait for an ending run instead of joining it: it has a signal, or would start a new run once that one has ended.
+ */
 function wantsLiveRun({ signal, ifClosed }: RunStart): boolean {
   return signal !== undefined || ifClosed === "startNew" || ifClosed === "startNewIfFailed";
 }
@@ -160,9 +164,12 @@ async function startOrJoin(
   }
 }
 
-/** True if the caller is `run` or a descendant, so that `run` may be waiting for it. */
+/**
+ * True if the calling step belongs to `run` or a descendant. `run` may then be waiting for the caller, so waiting for its end would
+ * deadlock.
+ */
 function isWithin(caller: RunName | undefined, run: RunName, parts: GroupParts): boolean {
-  // An id can be used again, so parents may form a cycle.
+  // Workflow ids can be used again, so the chain of parents may form a cycle, which `seen` ends.
   for (const seen = new Set<string>(); caller !== undefined && !seen.has(caller.workflowId); ) {
     if (seen.add(caller.workflowId).has(run.workflowId)) return true;
     const found = parts.applyLoop.machine.findRun(caller.workflowId);
@@ -172,7 +179,10 @@ function isWithin(caller: RunName | undefined, run: RunName, parts: GroupParts):
   return false;
 }
 
-/** Returns true once the start should be repeated as it is, and false if it must stop waiting. */
+/**
+ * Waits for an ending run. Returns true once the start should be repeated as it is. Returns false if waiting is useless or harmful: the
+ * time is over, the run itself waits for the start's signal, or one of its steps could time out.
+ */
 async function waitForEnd(
   { parts: { applyLoop, engine, scheduler, logger }, queries, waits }: CallContext,
   run: RunName,
@@ -201,10 +211,10 @@ async function waitForEnd(
       void end.then(resolve, reject).finally(() => scheduler.clearTimeout(timer));
     });
     if (found !== null) break;
-    // The caller may have repeated the request at another node.
+    // The caller may have repeated the request at another node. If it has a result, proposing again returns that at once.
     const result = applyLoop.machine.requestResult(start);
     if (result?.type === "start" && result.outcome !== "closing") return true;
-    // A query loads the run, which could otherwise wait for room in the leader's cache.
+    // The run cannot end while it waits for room in the leader's cache. A query makes the leader load it; the answer is not needed.
     const remote = applyLoop.term === null && applyLoop.machine.activeRun(run.workflowId);
     if (remote && scheduler.now() >= (nextLoads.get(remote) ?? 0)) {
       nextLoads.set(remote, scheduler.now() + CHECK_MS_MAX);
@@ -220,7 +230,10 @@ async function waitForEnd(
   return found === "ended";
 }
 
-/** True if a step that was running at machine time `since` could time out. It may be the caller, through a client other than its own. */
+/**
+ * True if the start has waited for half the timeout of a step that was already running at machine time `since`. That step may be the
+ * caller, unrecognized because it uses another client than its own, and waiting longer would make it fail.
+ */
 function isStepAtRisk(executor: RunExecutor, since: number, waitedMs: number): boolean {
   return [...executor.operations.pending()].some(({ key, work, calledAt }) => {
     if (work.type !== "step" || (executor.run.pending(key)?.deadline ?? calledAt) > since)

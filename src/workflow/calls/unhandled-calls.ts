@@ -1,6 +1,9 @@
 /**
- * UnhandledCalls defers a repeated message until the ended run that has its id has a verdict (message-verdicts.ts). It also lets a
- * signal into a history that waiting messages have filled, if the run waits for it.
+ * Two checks that the leader makes before it proposes a message:
+ * - If the message repeats an id that an ended run has accepted, it waits for that run's verdict (message-verdicts.ts). Otherwise it would
+ *   be dropped as a duplicate, although the run may never have handled it.
+ * - If unconsumed messages have filled a run's history, a signal that the run waits for is let past the limit. Otherwise the run could
+ *   never continue.
  */
 
 import type { RunView } from "../../machine/machine.ts";
@@ -11,7 +14,7 @@ import type { RunExecutor } from "../execution/executor.ts";
 import type { GroupParts } from "./call-context.ts";
 import type { MessageVerdicts } from "./message-verdicts.ts";
 
-/** The unhandled messages of one group. */
+/** Makes both checks. `concerns` is synchronous, so that the usual call, which needs neither, is not delayed. */
 export class UnhandledCalls {
   readonly #parts: GroupParts;
   readonly #verdicts: MessageVerdicts;
@@ -26,7 +29,7 @@ export class UnhandledCalls {
     return this.#isTooEarly(call) || this.#undecidedRunOf(call) !== undefined || this.#isFull(call);
   }
 
-  /** Resolves with the call to propose. Never rejects. */
+  /** Waits for the verdict that a call depends on, and returns the call, without history limits if it may pass them. Never rejects. */
   async admit<C extends Command>(call: C): Promise<C> {
     const { applyLoop, engine } = this.#parts;
     if (this.#isTooEarly(call)) await applyLoop.caughtUp().catch(() => null);
@@ -34,7 +37,7 @@ export class UnhandledCalls {
     if (undecided !== undefined) await this.#verdicts.decide(undecided);
     if (!this.#isFull(call)) return call;
     const run = applyLoop.machine.targetRun(call);
-    // The messages that wait do not count, as for the run's own operations. Its limit applies to the rest.
+    // The signal may pass if the run waits for it, and the history would be within its limit without the unconsumed messages.
     const fits = ({ signals, run: size }: RunExecutor): boolean => {
       const waiting = signals.backlog(true);
       const historyLength = size.historyLength - waiting.historyLength;
@@ -48,17 +51,18 @@ export class UnhandledCalls {
     return isAwaited ? { ...call, historyEventsMax: 0, historyBytesMax: 0 } : call;
   }
 
-  /** True if a new leader may not have applied the end of the run that has the id of a call's message. */
+  /** True if a message has a sender's id and this new leader is still applying earlier entries, which may end the run that has that id. */
   #isTooEarly(call: Command): boolean {
     const { term, dispatchTerm } = this.#parts.applyLoop;
     return term !== dispatchTerm && messageWithId(call) !== undefined;
   }
 
-  /** Returns the ended run that has accepted the id of a call's message, if it may not have handled it. */
+  /** Returns the ended run whose missing verdict a call must wait for: usually the run that has accepted the id of the call's message. */
   #undecidedRunOf(call: Command): RunView | undefined {
     const { machine } = this.#parts.applyLoop;
     if (call.type === "RunFork") {
-      // A fork retains the ids of the cancelled updates that it drops, unless they are free.
+      // A fork drops the updates that its source's cancellation ended. The verdict must free their ids first, or the fork would retain the
+      // ids, and the senders could not repeat those updates.
       const { workflowId, runNumber } = call.start.forkedFrom;
       const source = machine.findRun(workflowId, runNumber);
       return source?.cancelRequested === true && this.#verdicts.isDue(source) ? source : undefined;
