@@ -250,6 +250,8 @@ export type { EncryptionOptions, KeyRing } from "./runtime/options/encryption-op
 export type { TextLogger } from "./runtime/options/user-logger.ts";
 /** Options of a runtime. */
 export type { RuntimeOptions } from "./runtime/options.ts";
+/** One runtime for a framework that evaluates a module several times. */
+export { sharedRuntime } from "./runtime/shared-runtime.ts";
 /** A node that runs workflows. */
 export { WorkflowRuntime } from "./runtime/workflow-runtime.ts";
 export type { BackupInfo } from "./storage/backup-file.ts";

@@ -1,7 +1,7 @@
 /** `registerType` lets values contain instances of the application's own classes. */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/base/names.ts";
-import { type ValueType, valueTypes } from "../model/values/value-types.ts";
+import { addType, type ValueType } from "../model/values/value-types.ts";
 import { checkFlag, describeValue, optionsObject } from "./options.ts";
 
 /**
@@ -30,5 +30,5 @@ export function registerType<T, Encoded>(type: ValueType<T, Encoded>): void {
     const [field, found] = [`registerType.${name}`, describeValue(checked[name])];
     throw new InvalidArgumentError({ field, expected: "a function", found });
   }
-  valueTypes.set(checked.name, checked);
+  addType(checked);
 }

@@ -258,7 +258,7 @@ export class WorkflowEngine implements ExecutorOwner {
     for (const slot of this.#slots.values()) {
       const { run } = slot;
       if (run.workflowName === name && run.workflowVersion === version)
-        this.#cachedRuns.hydrateSoon(slot, "backlog");
+        this.#cachedRuns.definitionAdded(slot);
     }
   }
 

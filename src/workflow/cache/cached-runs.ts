@@ -190,6 +190,14 @@ export class CachedRuns {
     this.#woken.next();
   }
 
+  /** Gives a run the definition that was just registered. If that replaces one, as in development, a cached run is replayed with it. */
+  definitionAdded(slot: RunSlot): void {
+    const { executor } = slot;
+    if (executor === null) this.hydrateSoon(slot, "backlog");
+    else if (executor.state === "blocked") this.retry(slot);
+    else if (executor.call.ending === null) this.replay(slot, executor);
+  }
+
   /** Retries a run that is blocked on this node, from the beginning of its history. */
   retry(slot: RunSlot): void {
     this.#options.guard.clearSuspicion(slot.run);
@@ -238,7 +246,8 @@ export class CachedRuns {
       // Effects follow once the whole batch is in the state, so some of these events may have been read already.
       const later = (slot.buffered ?? []).filter(({ seq }) => seq > through);
       slot.buffered = null;
-      const executor = this.#executor(slot, registered);
+      // The definition may have been replaced during the read.
+      const executor = this.#executor(slot, this.definitionOf(slot) ?? registered);
       progress.hydrated(run, dispatcher.term !== null);
       for (const event of events) executor.append(event);
       for (const event of later) executor.append(event);

@@ -43,6 +43,8 @@ export class Registry {
   readonly #byName = new Map<string, Map<number, RegisteredWorkflow>>();
   readonly #queues = new Map<string, NamedQueue>();
   readonly #warned = new Set<RegisteredWorkflow>();
+  /** Functions that `addAgain` has seen, registered or not. A start may pass any of them. */
+  readonly #copies = new WeakSet<object>();
   #published: readonly PublishedWorkflow[] | null = null;
   #publishedBytes = 0;
   #hasWarnedOfOthers = false;
@@ -94,6 +96,25 @@ export class Registry {
   }
 
   /**
+   * Adds the definitions of a module that was evaluated again. Those that are registered already stay, unless `replaces` is set. Returns
+   * the ones that it has added.
+   * @throws like `add`.
+   */
+  addAgain(definitions: readonly AnyWorkflow[], replaces: boolean): RegisteredWorkflow[] {
+    // Checked apart first, so that a mistake in an edit leaves the registered definitions as they are.
+    const checked = new Registry();
+    for (const { name, version, fn, queue } of definitions.map((one) => checked.add(one))) {
+      const known = this.get(name, version)?.fn ?? fn;
+      this.#copies.add(fn).add(known);
+      if (replaces && queue !== null) this.#queues.delete(queue.name);
+      const versions = this.#byName.get(name);
+      if (replaces && versions?.delete(version))
+        this.#publishedBytes -= publishedBytesOf(name, versions.size === 0);
+    }
+    return definitions.flatMap((one) => (this.get(one.name, one.version) ? [] : this.add(one)));
+  }
+
+  /**
    * Warns once if another open runtime of this process and cluster has another function for one of the definitions, now or when one is
    * added. Returns a function to call when the runtime has closed.
    */
@@ -113,7 +134,7 @@ export class Registry {
       clusterId === open.get(this) && (other.get(name, version)?.fn ?? fn) !== fn;
     if (![...open].some(isOther)) return;
     this.#hasWarnedOfOthers = true;
-    const fix = "if the module was reloaded, close the previous runtime";
+    const fix = "if the module was reloaded, open the runtime with sharedRuntime()";
     const message = "another runtime in this process runs the workflow with another definition";
     this.#logger.warn({ workflowName: name, workflowVersion: version, fix }, message);
   }
@@ -135,13 +156,14 @@ export class Registry {
 
   /** Warns, once for each version, if a start passes a definition with another function than the registered one. */
   checkSame(definition: AnyWorkflow, registered: RegisteredWorkflow): void {
-    if (definitionDetails(definition)?.fn === registered.fn || this.#warned.has(registered)) return;
+    const fn = definitionDetails(definition)?.fn;
+    if (fn === registered.fn || (fn && this.#copies.has(fn)) || this.#warned.has(registered))
+      return;
     // Built-in workflows are started by a definition without the node's own function.
     if (registered.name.startsWith("raftwork:")) return;
     this.#warned.add(registered);
     const { name: workflowName, version: workflowVersion } = registered;
-    const fix =
-      "if the module was reloaded, close the runtime and open it with the new definitions";
+    const fix = "if the module was reloaded, open the runtime with sharedRuntime()";
     const message = "a start passed another definition than the registered one, which runs instead";
     this.#logger.warn({ workflowName, workflowVersion, fix }, message);
   }
