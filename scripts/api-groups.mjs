@@ -7,7 +7,7 @@
 export const GROUPS = {
   raftwork: {
     "Start here":
-      "WorkflowRuntime RuntimeOptions defineWorkflow WorkflowOptions WorkflowContext TypedWorkflowContext ReplicatedVar StepContext StepOptions RetryPolicy Duration StartOptions WorkflowRun signal query update defineQueue defineGraph RaftworkError NonRetryableError StepFailedError WorkflowFailedError",
+      "WorkflowRuntime RuntimeOptions sharedRuntime defineWorkflow WorkflowOptions WorkflowContext TypedWorkflowContext ReplicatedVar StepContext StepOptions RetryPolicy Duration StartOptions WorkflowRun signal query update defineQueue defineGraph RaftworkError NonRetryableError StepFailedError WorkflowFailedError",
     "Workflow definitions":
       "WorkflowDefinition AnyWorkflow FailureWorkflow RunFailure ErrorData WorkflowNames ContextOf InputOf OutputOf RunOf",
     "Steps, scopes and sagas":
@@ -67,7 +67,7 @@ export const GROUPS = {
     Models: "ModelOptions Usage Download SaveFile",
     "Tools and approvals": "Tool* Approval OpenApproval",
     "Chat in a browser":
-      "uiResponse UiResponseOptions approvalResponse ApprovalResponseOptions SaveMessageOptions closeToolCalls",
+      "getChat Chat* AnswerOptions uiResponse UiResponseOptions approvalResponse ApprovalResponseOptions SaveMessageOptions closeToolCalls",
   },
   "raftwork/postgres": {
     "The log in PostgreSQL": "postgresLog PostgresLogOptions",

@@ -2,13 +2,21 @@
  * Makes agents of the AI SDK durable. The SDK's loop runs unchanged in the workflow function, and each call of a model or a tool is a step.
  * A replay gets the recorded results and calls no provider.
  */
-import type { LanguageModel, ToolSet, UIMessage } from "ai";
+import type { LanguageModel, ModelMessage, ToolSet, UIMessage } from "ai";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { optionsObject } from "../api/options.ts";
 import { APPROVAL_SIGNAL, assertWellFormed } from "../model/base/names.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
 import { assertFunction } from "../workflow/execution/context/scope-operations.ts";
 import { Approvals } from "./approvals.ts";
+import {
+  ANSWER_STREAM,
+  type AnswerOptions,
+  type ChatTurn,
+  checkStore,
+  PLACEHOLDER,
+  turns,
+} from "./conversation.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
 import { ToolCalls } from "./tool-calls.ts";
 import { durableTools, type ToolsOptions } from "./tools.ts";
@@ -68,6 +76,26 @@ export interface DurableAi {
     options: SaveMessageOptions,
     save: (message: UIMessage, step: StepContext) => unknown,
   ): Promise<void>;
+  /**
+   * Answers the question for which `getChat` has started this run, and stores the answer, also if it is stopped or fails. In `generate`,
+   * pass `stream` to `ai.model` and `messages` to the SDK. `messages` is a placeholder: each model step loads the conversation from the
+   * store, so it never enters the history.
+   *
+   * @example
+   * ```ts
+   * const answer = (turn: import("raftwork/ai").ChatTurn, store: import("raftwork/ai").ChatStore) => {
+   *   const ai = durable(ctx);
+   *   return ai.answer(turn, { store }, ({ messages, stream }) =>
+   *     generateText({ model: ai.model(model, { stream }), messages }),
+   *   );
+   * };
+   * ```
+   */
+  answer<T>(
+    turn: ChatTurn,
+    options: AnswerOptions,
+    generate: (chat: { messages: ModelMessage[]; stream: string }) => PromiseLike<T>,
+  ): Promise<T>;
   /** Total usage of this run's models so far, for budgets. It is the same on every node. */
   readonly usage: Usage;
   /**
@@ -156,6 +184,27 @@ class RunAi implements DurableAi {
     const inScope = (scope: WorkflowContext) => scope.step("saveMessage", attempt, stepOptions);
     return this.#context.scope("saveMessage", inScope, { shield: true, afterFailure: "repeat" });
   }
+
+  readonly answer: DurableAi["answer"] = async (turn, options, generate) => {
+    const { store, convert } = optionsObject("answer options", options, {
+      known: ["store", "convert"],
+    });
+    const { chatId, messageId } = { ...turn };
+    assertWellFormed(chatId, "answer: chatId");
+    checkStore(store);
+    if (convert !== undefined) assertFunction(convert, "answer: convert");
+    turns.set(this.#shared.support, { chatId, messageId, store, convert });
+    const stream = ANSWER_STREAM;
+    try {
+      return await generate({ messages: [{ role: "user", content: PLACEHOLDER }], stream });
+    } finally {
+      await this.saveMessage({ stream }, async (message) => {
+        // A late answer must not bring back a conversation that was deleted.
+        const stored = await store.load(chatId);
+        if (stored.some(({ id }) => id === messageId)) await store.save(chatId, message);
+      });
+    }
+  };
 
   in(scope: WorkflowContext): DurableAi {
     return new RunAi(scope, this.#shared);

@@ -2,6 +2,10 @@
 
 /** Human approval of tool calls. */
 export type { Approval, OpenApproval } from "./approvals.ts";
+/** The routes of a chat. */
+export { type Chat, type ChatOptions, getChat } from "./chat.ts";
+/** Stored conversations. */
+export type { AnswerOptions, ChatStore, ChatTurn } from "./conversation.ts";
 /** Makes models and tools durable. */
 export {
   type DurableAi,

@@ -78,6 +78,7 @@ export type SupportedUrls = Readonly<Record<string, readonly RegExp[]>>;
 /** A model of any provider. */
 export interface AnyModel {
   readonly specificationVersion: string;
+  readonly provider: string;
   readonly modelId: string;
   readonly supportedUrls?: SupportedUrls | PromiseLike<SupportedUrls>;
   doGenerate(call: ModelCall): PromiseLike<ModelResponse>;

@@ -7,6 +7,7 @@ import { matchesError } from "../model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/retry-policy.ts";
 import type { AgentSupport } from "../workflow/execution/context/agent-support.ts";
 import { withoutValue } from "../workflow/execution/step-options.ts";
+import { turns, withConversation } from "./conversation.ts";
 import {
   type Download,
   EVERY_URL,
@@ -186,7 +187,9 @@ class ModelCalls {
     { abortSignal, idempotencyKey }: StepContext,
     call: ModelCall,
   ): Promise<ModelCall> {
-    const prompt = await withFiles(call.prompt, {
+    const turn = turns.get(this.#deps.support);
+    const whole = turn ? await withConversation(call.prompt, this.#model, turn) : call.prompt;
+    const prompt = await withFiles(whole, {
       supportedUrls: (await model.supportedUrls) ?? {},
       download: this.#files.download,
       abortSignal,

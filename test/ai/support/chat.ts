@@ -1,4 +1,4 @@
-/** The chat of the guide: its workflow, its routes, and the SDK's own client as its page. */
+/** A chat without `getChat`: its workflow, its routes, and the SDK's own client as its page. */
 import type { ChatState, UIMessage } from "ai";
 import {
   defineWorkflow,
