@@ -2,16 +2,18 @@
  * Attributes unhandled rejections to the run in whose turn they happened. They become warnings of that run and never end the process. All
  * other rejections are left to Node.
  *
- * Node reports unhandled rejections between two macrotasks, and a turn is a macrotask of its own, so a report belongs to the run whose
- * turn it is. One handler serves all runtimes of the process.
+ * Node reports unhandled rejections between two macrotasks, and a turn is a macrotask of its own, so a report belongs to the run whose turn
+ * it is. One handler serves all runtimes of the process.
  *
  * Step functions are called in such macrotasks too, so their immediate rejections are attributed in the same way. A rejection after one of
- * their own awaits cannot be attributed, and is left to Node.
+ * their own awaits cannot be attributed, and is left to Node. By default, Node then ends the process.
+ *
+ * The promise of a context call never counts as unhandled (`suppressUnhandled`), because the function may await it in a later turn.
  */
 import { inspect } from "node:util";
 import { systemScheduler } from "../../util/scheduler.ts";
 
-/** Handles a rejection. Returns false if it belongs to none of the taker's runs. */
+/** Offers a rejection to one runtime. Returns false if none of that runtime's runs has caused it. */
 export type RejectionTaker = (reason: unknown) => boolean;
 
 /** The takers of this process, and the handler that calls them. */
@@ -23,7 +25,7 @@ interface Watch {
 /** Stored on `globalThis`, so that two copies of the package share one handler. With two, each would leave a rejection to the other. */
 const WATCH_KEY: unique symbol = Symbol.for("raftwork.rejectionWatch");
 
-/** Adds a taker. Returns a function that removes it. */
+/** Offers the process's unhandled rejections to `taker`, until the returned function is called. */
 export function watchRejections(taker: RejectionTaker): () => void {
   const { takers, handler } = watchOfProcess();
   if (takers.size === 0) listen(handler);
@@ -40,7 +42,7 @@ function watchOfProcess(): Watch {
   return holder[WATCH_KEY];
 }
 
-/** Listens first, so that listeners added with `once` can still be counted. */
+/** Puts the handler first. Node removes a `once` listener when it calls it, so a later handler would not count that listener. */
 function listen(handler: Watch["handler"]): void {
   process.off("unhandledRejection", handler).prependListener("unhandledRejection", handler);
 }
@@ -52,7 +54,8 @@ function newWatch(): Watch {
 
 function onRejection(watch: Watch, reason: unknown): void {
   for (const taker of watch.takers) if (taker(reason)) return;
-  // If there are other handlers, they decide. Otherwise do what Node omits because of this handler.
+  // The rejection belongs to no run. If the application has a listener, that listener decides. Otherwise imitate Node's default reaction,
+  // which Node skips because our handler is registered.
   if (process.listenerCount("unhandledRejection") > 1) return;
   const mode = rejectionMode();
   if (mode === "throw") process.nextTick(rejectAgain, watch, reason);
@@ -62,16 +65,19 @@ function onRejection(watch: Watch, reason: unknown): void {
   }
 }
 
-/** Has Node raise the rejection while the handler is away. A `throw` would have another origin, and would not wrap what is no Error. */
+/**
+ * Removes our handler for a moment and rejects again, so that Node itself raises the error. A plain `throw` would be reported with the
+ * origin "uncaughtException", and would not wrap a reason that is not an Error, as Node does.
+ */
 function rejectAgain({ takers, handler }: Watch, reason: unknown): void {
   const resume = (): void => {
     process.off("uncaughtExceptionMonitor", resume);
     if (takers.size > 0) listen(handler);
   };
-  // Without the handler, an earlier call has arranged its return.
+  // If the handler is already removed, an earlier call has arranged to add it again.
   if (process.listeners("unhandledRejection").includes(handler)) {
     process.off("unhandledRejection", handler).on("uncaughtExceptionMonitor", resume);
-    // Nothing is raised if a listener is added meanwhile.
+    // If the application adds a listener meanwhile, Node raises nothing and the monitor never fires, so resume in any case.
     systemScheduler.setImmediate(resume);
   }
   void Promise.reject(reason);

@@ -1,9 +1,10 @@
 /**
- * RetriedKeys lets a retried graph node use the idempotency keys of its earlier executions, although its steps are new operations. It also
- * holds their children (node-children.ts).
+ * RetriedKeys lets a graph node that an operator retries use the idempotency keys of its earlier executions. Its steps are new operations,
+ * so they would otherwise get new keys, and a service could not recognize a repeated request. It also remembers the child runs of `flow`
+ * nodes, which are graph nodes that run workflow code in a scope (node-children.ts).
  *
- * Invariant: as in a fork, a step keeps its key unless it has failed with a known outcome or was undone. A key that may have had its
- * effect is not given up for a later failure.
+ * Invariant: as in a fork, a step keeps its key unless it has failed with a known outcome or was undone. Once an execution may have had its
+ * effect under a key, the key stays even if a later execution fails with a known outcome.
  */
 
 import { compensatedSaga } from "../../model/base/operation-key.ts";
@@ -16,14 +17,14 @@ import type { Operation, OperationOptions, StepWork } from "./operation.ts";
 import { WORK_KINDS } from "./work-kinds.ts";
 
 /**
- * The sources of a node's idempotency keys, by the part of an operation key that follows the node's own step or scope. The children of a
- * `flow` node are under `CHILDREN`.
+ * For each step of a graph node, the run id and operation key from which its idempotency key is derived. The map's keys are operation keys
+ * without their first segment, which differs in each execution. The children of a `flow` node are under `CHILDREN`.
  */
 export type NodeKeys = Map<string, NonNullable<StepWork["keyOf"]> | Set<NodeChild>>;
 
 const CHILDREN = "children";
 
-/** Codes of failures after which the effect may stand: the outcome is unknown, or the result was refused. */
+/** Codes of failures after which the step may have had its effect: its outcome is unknown, or it returned a result that was refused. */
 const MAY_STAND =
   /^ERR_(STEP_INTERRUPTED|(STEP|HEARTBEAT)_TIMEOUT|PAYLOAD_TOO_LARGE|UNSERIALIZABLE_VALUE|UNKNOWN_GRAPH_NODE|INVALID_ARGUMENT)$/;
 
@@ -35,10 +36,10 @@ export function childrenIn(keys: NodeKeys | undefined): Set<NodeChild> {
 
 /** The keys of the running nodes of one graph. */
 export class RetriedKeys {
-  /** By the first segment of the keys of a node's operations. */
+  /** The keys of each running graph node, by its "head": the first segment of its operations' keys, which is its own step or scope. */
   readonly running: Map<string, NodeKeys> = new Map();
 
-  /** The operations that wait for the running children. A continuation does not carry them over. */
+  /** The operation that awaits each running child. Stored apart from `NodeKeys`, because a continuation cannot carry operations over. */
   readonly waits: WeakMap<NodeChild, Operation> = new WeakMap();
   readonly #children = new WeakMap<NodeKeys, NodeChildren>();
 
@@ -64,7 +65,10 @@ export class RetriedKeys {
     return keys && this.#children.get(keys);
   }
 
-  /** Called before an operation is created. */
+  /**
+   * Adjusts the options of an operation that a graph node is about to create. A step gets the idempotency key of its earlier execution. A
+   * compensation gets a hook that forgets the keys of the steps that it undoes, so that a retry performs them anew.
+   */
   creating(options: OperationOptions, { runId, call }: ContextHost): OperationOptions {
     const { key, work } = options;
     const [head = ""] = key.split("/", 1);

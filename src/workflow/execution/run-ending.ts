@@ -48,9 +48,12 @@ export interface ContinuedEnding extends RunRef, SeenHistory {
   readonly type: "RunContinueAsNew";
   readonly input: Uint8Array;
   readonly workflowVersion: number;
-  /** False if the input schema is not applied. */
+  /** False if the call passed `validate: false`: the leader then does not check the input against the next run's schema. */
   readonly validates: boolean;
-  /** How the function ended, if not by continue-as-new. It is only logged. */
+  /**
+   * The result or error of a function that asked to continue as new, but then returned or threw another error; otherwise null. The run
+   * continues regardless, so this is only logged.
+   */
   readonly lost: FunctionEnd | null;
 }
 
@@ -65,11 +68,14 @@ export type FunctionEnd =
 export interface EndingOptions extends RunRef {
   readonly consumedThrough: number;
   readonly limitBytes: number;
-  /** The cancellation of the run has been consumed. */
+  /** True once the function has consumed the run's Cancel. Only then does a thrown cancellation end the run as cancelled, not failed. */
   readonly isCancelled: boolean;
-  /** The replay rule. @defaultValue false */
+  /** The replay rule under which a failure names the operations that caused it, so that a fork can start there. @defaultValue false */
   readonly recordsCalls?: boolean;
-  /** Set for a child that tells its parent whether it went on after its failure. */
+  /**
+   * In a child run, the key of its last step or call to another run. If that operation did not cause the failure, it may have been a
+   * refund, and `hasGoneOn` tells the parent that earlier work may have been undone.
+   */
   readonly lastEffectKey?: string | null;
 }
 
@@ -81,7 +87,7 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
   if (end.type === "threw") return failedEnding(end.error, options);
   const { workflowId, runId, consumedThrough, limitBytes } = options;
   try {
-    // Nothing that cannot be decoded reaches the log.
+    // The check decodes the bytes again, so that no result is committed that its readers could not decode.
     const { payload: value } = encodeChecked(end.result, { field: "result", limitBytes });
     return { type: "RunComplete", workflowId, runId, value, consumedThrough };
   } catch (error) {
@@ -106,7 +112,7 @@ function failedEnding(error: unknown, options: EndingOptions): RunFail {
   };
 }
 
-/** Returns a copy of an ending that has seen another part of the history. */
+/** Returns a copy of an ending with the last consumed seq updated. Handlers may have consumed more events since it was encoded. */
 export function endingAt(ending: RunEndingCommand, seen: SeenHistory): RunEndingCommand {
   const { workflowId, runId } = ending;
   const { consumedThrough, allSeen } = seen;
@@ -153,7 +159,7 @@ export function outcomeOfEnd(command: Command | ContinuedEnding): Outcome | null
   return { type: "failure", failure: command.failure };
 }
 
-/** True for a command that ends a run. The timer of a run timeout is not included. */
+/** True for a command that always ends a run. A TimerFired is not included, because it does so only for the run's timeout. */
 export function isRunEnding({ type }: Command): boolean {
   return (
     type === "RunComplete" ||
@@ -205,18 +211,25 @@ export function endingOf(status: RunStatusName, command: Command): RunEnding {
   }
 }
 
-// Once the function has asked to continue as new, messages to the run are set aside for the next run, so that nothing interrupts its
-// clean-up.
+// Once the function has asked to continue as new, the run lasts until its handlers and its `finally` blocks have ended. New messages are
+// deferred ("set aside") for the next run, so that they do not prolong this one. There are two exceptions:
 //
-// Invariant: an accepted message is consumed once, here or in the next run. While a handler or the clean-up is waiting, messages go to
-// this run, those set aside first; otherwise it might wait forever. While a handler sleeps, so do those that have a handler, because they
-// may change what it does next; but not if the next run's input may be a copy, which would lose their effects.
+// - While a handler or a `finally` block waits for a signal or a condition, this run gets all messages, the deferred ones first. Otherwise
+//   it might wait forever.
+// - While a handler sleeps, this run gets the messages that have a handler, because they may change what the sleeper does next. This does
+//   not apply if the next run's input may be a copy, which would lose their effects.
+//
+// A Cancel is deferred too. From replay rules 3 it also cancels the handlers in progress: their scopes while the function runs, and the
+// whole run once it has ended. The run then cleans up before it continues. From rules 4 it also does so without a Cancel, to undo open
+// sagas.
+//
+// Invariant: an accepted message is consumed once, here or in the next run.
 
 /** Input and version of the next run. */
 export interface NextRun {
   /** The value, or a function that returns it. */
   readonly input: unknown;
-  /** True if the input may not show what handlers do after the call. @defaultValue false */
+  /** True if the input may be a snapshot of the function's state, and so miss what handlers change afterwards. @defaultValue false */
   readonly isCopy?: boolean;
   readonly version: number;
   readonly validates: boolean;
@@ -229,9 +242,9 @@ interface Deferred extends EventPosition {
 }
 
 const INPUT = "ctx.continueAsNew: input";
-/** Share of a history limit from which a sleeping handler keeps no messages in its run. A stream of them could otherwise fill the history. */
+/** Above this share of a history limit, messages are deferred even while a handler sleeps. Otherwise they could fill the history. */
 const LATE_HISTORY_RATIO = 0.75;
-/** Events that the call of a handler is expected to add to the history. */
+/** Estimate of the events that one handler call adds to the history, used to reserve room for calls that have not finished. */
 const EVENTS_PER_CALL = 4;
 
 /** The continuation of one run on this node. */
@@ -239,15 +252,15 @@ export class Continuation {
   readonly #executor: RunExecutor;
   #next: NextRun | null = null;
   #aside: Deferred[] = [];
-  /** Waits that were open when the function asked to continue as new. They count as abandoned. */
+  /** Waits outside of handlers that were open at `continueAsNew`. The function has moved past them, so they attract no messages. */
   #abandonedWaits: ReadonlySet<Operation> | null = null;
-  /** Number of handlers that were in progress then, and of the messages taken since because a handler slept. */
+  /** Handler calls that need room in the history: those in progress at `continueAsNew`, and those accepted since while a handler slept. */
   #calls = 0;
   #hasWarned = false;
 
-  /** The Cancel that this run has consumed; null if there is none. */
+  /** Position of the Cancel that has cancelled this run; null if there is none. A graph passes it on to its next run. */
   consumedCancel: EventPosition | null = null;
-  /** True if a graph continues by itself. */
+  /** True if a graph continues as new to limit its history. The user has not written that call, so no warning about its input is logged. */
   isAutomatic = false;
 
   constructor(executor: RunExecutor) {
@@ -273,14 +286,17 @@ export class Continuation {
     if (cancelledBy !== null) return suppressUnhandled(Promise.reject(cancelledBy));
     const late = (): unknown => this.#executor.callBetweenTurns(input as () => unknown);
     const isFunction = typeof input === "function";
-    // The object that the function was given is the one that its handlers change.
+    // If the function passes on its own input object, assume that this is the state that its handlers change, and so not a copy.
     const isOwn = typeof input === "object" && input === this.#executor.call.input;
     const isCopy = !isFunction && !isOwn && input !== undefined;
     const next = { input: isFunction ? late : input, isCopy, version, validates };
     return suppressUnhandled(Promise.reject(this.#setNext(next)));
   }
 
-  /** Continues a graph, also while it is undone: the next run gets the Cancel again. Returns the error that ends the function. */
+  /**
+   * Continues a graph as new, and returns the error that ends its function. Unlike `request`, it works in a cancelled run, because undoing
+   * a graph may take several runs. The next run then gets the Cancel again.
+   */
   renew(input: unknown): Error {
     const error = this.#setNext({
       input,
@@ -324,14 +340,16 @@ export class Continuation {
     }
     const refusal = this.#executor.usePatches().refusal(own);
     if (refusal !== null) throw new PayloadTooLargeError({ field, ...refusal });
-    // A part that no node can store may lie beyond the limit of one and within that of another.
+    // The encoding above may have stopped at this node's size limit, before it reached an unserializable part that another node does reach.
+    // Encode without a limit, so that all nodes throw the same error.
     if (!isChecked) encodeChecked(input, { field, limitBytes: Infinity });
   }
 
   /**
-   * True from half of a history limit. Messages that wait for an exclusive handler would be carried
-   * over, so they lower the limit instead. Otherwise each run of a long backlog would handle one.
-   * They lower it to half at most: the run's own events may exceed it by their size.
+   * `continueAsNewSuggested`: true once the history has reached half of a limit.
+   *
+   * Messages that wait for an exclusive handler are subtracted from both the size and the limit, because the next run would inherit them.
+   * Otherwise, with a long backlog, each run would handle one message and continue again. The limit is lowered by at most half.
    */
   get isSuggested(): boolean {
     const { events, call, signals } = this.#executor;
@@ -348,17 +366,17 @@ export class Continuation {
     );
   }
 
-  /** True while messages that have no handler are kept for the next run. */
+  /** True after `continueAsNew`, unless code waits for a signal or a condition. Messages are then deferred, but see `#maybeTakeLate`. */
   get isLeaving(): boolean {
     return this.#next !== null && !this.#isAwaited();
   }
 
-  /** True while all messages are kept for the next run. */
+  /** True while all messages are deferred for the next run: no code waits, and no sleeping handler needs them. */
   get defers(): boolean {
     return this.isLeaving && (this.#next?.isCopy === true || !this.#isSleeping());
   }
 
-  /** True if the function is about to continue as new and has a message that only the next run will reflect. */
+  /** True if a deferred message will change the state only in the next run, so that a query of this run would get a stale answer. */
   get isBehind(): boolean {
     const { signals } = this.#executor;
     const isMissed = ({ message }: Deferred): boolean =>
@@ -368,21 +386,21 @@ export class Continuation {
     return this.isLeaving && this.#aside.some(isMissed);
   }
 
-  /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
+  /** Defers a signal or an update for the next run. Returns false if this run must handle it. */
   defer(message: Signal | Update, place: EventPosition): boolean {
     if (!this.isLeaving || this.#maybeTakeLate(message)) return false;
     this.#aside.push({ ...place, message });
     return true;
   }
 
-  /** Keeps a Cancel for the next run, so that the caller gets a run that ends as cancelled. Returns false if this run must handle it. */
+  /** Defers a Cancel after `continueAsNew`, so that the next run ends as cancelled. Returns false if this run must handle it. */
   deferredCancel(place: EventPosition): boolean {
     if (this.#next === null) this.consumedCancel = place;
     else this.#aside.push({ ...place, message: null });
     return this.#next !== null;
   }
 
-  /** Called when a variable is assigned. */
+  /** Warns if a variable is assigned after the next run's input was passed as a value, which may not include the assignment. */
   assigned(variable: string): void {
     const input = this.#next?.input;
     if (input === undefined || typeof input === "function") return;
@@ -392,25 +410,25 @@ export class Continuation {
     );
   }
 
-  /** Called when a wait or a sleep starts. */
+  /** Called when a wait or a sleep starts. Delivers deferred messages after all, because the waiting code may depend on them. */
   waitStarted(): void {
     if (this.#next === null) return;
     const { historyLength } = this.#executor.signals.backlog(false);
     if (this.#aside.length + historyLength > 0) void this.#deliverDeferred();
   }
 
-  /** Names of the messages that were set aside. */
+  /** Names of the deferred messages, for the warning about what a run leaves unhandled. */
   names(): string[] {
     return this.#aside.flatMap(({ message }) => (message === null ? [] : [message.name]));
   }
 
-  /** Events for the next run, in ascending order. */
+  /** Returns the seqs that the next run must get, in ascending order: deferred events, and messages that no handler or wait has taken. */
   deferredEvents(): SeqRange[] {
     const places: EventPosition[] = [...this.#aside, ...this.#executor.signals.untaken()];
     const ranges: { from: number; through: number }[] = [];
     for (const { seq, behind } of places.toSorted((one, other) => one.seq - other.seq)) {
       const last = ranges.at(-1);
-      // Events between two messages were not sent to the run and are not carried over, so a range may span them.
+      // Only messages and Cancels are carried over, so one range can span other events between two consecutive messages.
       if (last !== undefined && last.through === behind) last.through = seq;
       else ranges.push({ from: seq, through: seq });
     }
@@ -424,7 +442,7 @@ export class Continuation {
   }
 
   async #deliverDeferred(): Promise<void> {
-    // Let the waiting code run to its next await first.
+    // Let the code reach its next await first, because only then is it known whether anything listens to the new wait.
     await Promise.resolve();
     const isAwaited = this.#isAwaited();
     if (!(isAwaited || this.#isSleeping()) || !this.#executor.isActing()) return;
@@ -443,7 +461,10 @@ export class Continuation {
     this.#executor.logger.warn(fields, `${what}; pass a function that returns the input`);
   }
 
-  /** Counts a message and returns true if it has a handler, another handler sleeps, and the input will show its effect. */
+  /**
+   * Returns true if this run takes a message after `continueAsNew`: it has a handler, another handler sleeps, and the next run's input will
+   * include its effect. Reserves room in the history for the call.
+   */
   #maybeTakeLate({ type, name }: Signal | Update): boolean {
     if (!this.#isSleeping()) return false;
     const { signals } = this.#executor;
@@ -456,12 +477,15 @@ export class Continuation {
       );
       return false;
     }
-    // One that only joins the backlog is carried over after all.
+    // A message that has to wait for an exclusive handler starts no call yet, and can still be carried over, so it needs no room.
     if (handler.isExclusive !== true || !signals.isLocked) this.#calls += 1;
     return true;
   }
 
-  /** True while a handler sleeps or waits for a promise, and the history has room for more calls. The room never grows again. */
+  /**
+   * True while a handler awaits a sleep or another wait, and the history has room for more handler calls. The estimate of its size only
+   * rises, so once the room is used up, the result stays false.
+   */
   #isSleeping(): boolean {
     const { call, signals, consumedThrough } = this.#executor;
     if (!call.rules.reachesLastHandlers || signals.running === 0) return false;
@@ -479,7 +503,7 @@ export class Continuation {
     return false;
   }
 
-  /** True while a handler, or the clean-up, waits for a signal or a condition. */
+  /** True while a handler, or the function in a `catch` or `finally`, awaits a signal or a condition, which only a message may settle. */
   #isAwaited(): boolean {
     const { hasEnded } = this.#executor.call;
     return this.#waits().some(({ scope, promise }) => {

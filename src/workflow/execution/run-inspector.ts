@@ -17,10 +17,10 @@ import { WORK_KINDS } from "./work-kinds.ts";
 const SAMPLE = 16;
 /** Matches the keys of `ctx.sleep`, `ctx.sleepUntil` and `ctx.waitForSignal`. */
 const WAIT_KEY = /(?:^|\/)(?:sleep#|signal:)[^/]*$/;
-/** Maximum number of waits without a listener that are kept from one turn to the next. */
+/** Maximum number of unawaited waits that are remembered for the warning of `checkWaits`, because each is checked after every turn. */
 const UNUSED_WAITS_MAX = 16;
 
-/** Checks one run on this node. */
+/** The determinism checks and warnings of one executor. */
 export class RunInspector {
   readonly #executor: RunExecutor;
   readonly #verifies: boolean;
@@ -35,7 +35,7 @@ export class RunInspector {
       (verifyDeterminism === "sampled" && (executor.runId[0] ?? 0) % SAMPLE === 0);
   }
 
-  /** Records the call site of a context call. `callee` is the internal function that it came through. */
+  /** Remembers where user code made a context call, so that a divergence can name the line. The stack is captured above `callee`. */
   recordCall(callee: (...args: never[]) => unknown): void {
     // Off in production, where capturing a stack would cost more than the rest of a call.
     if (this.#executor.settings.verifyDeterminism === "always")
@@ -58,10 +58,11 @@ export class RunInspector {
   verifyAssignment(operation: Operation, committed: Outcome): void {
     const { work, key } = operation;
     if (!this.#verifies || work.type !== "assign") return;
-    // Other code, or an upgrade, has recorded a whole list where this code appends, or the reverse.
+    // An append and a whole list cannot be compared. The forms differ if the code has changed between `append` and `update`, or if the
+    // leader wrote the whole list because an older member did not understand appends.
     if (committed.type === "value" && !!committed.isAppend !== (work.whole !== undefined)) return;
     const own = typeof work.outcome === "function" ? work.outcome() : work.outcome;
-    // The wording of a refusal is ours, and differs between releases.
+    // If both sides failed to store the value, equal codes suffice: the message is the engine's, and differs between releases.
     const isRefused = own.type === "failure" && committed.type === "failure" && !work.requestId;
     if (!isRefused || own.failure.code !== committed.failure.code)
       this.#compare(key, own, committed);
@@ -109,7 +110,10 @@ export class RunInspector {
     );
   }
 
-  /** Called after a turn. Returns the waits that nothing has awaited so far, or warns of them if the run ends without a failure. */
+  /**
+   * Detects a forgotten `await` on a sleep or a wait for a signal. Called after each turn; returns the waits to check again after the next
+   * one. Warns of those that are still unawaited when the run ends without a failure.
+   */
   checkWaits(waits: readonly Operation[]): Operation[] | null {
     const { ending } = this.#executor.call;
     const unused = waits.filter(({ key, promise }) => isUnused(promise) && WAIT_KEY.test(key));
@@ -121,7 +125,10 @@ export class RunInspector {
     return null;
   }
 
-  /** Called after a turn. A run is suspended only while it waits, unless it is paused or a queued fork. */
+  /**
+   * Warns if a replayed function ends at the event at which the run was suspended. The original function was still waiting there, so the
+   * code has changed. Paused runs and queued forks are exempt, because they are suspended even if they have work to do.
+   */
   checkSuspension(): void {
     const { run, call, consumedThrough, pause, progress } = this.#executor;
     if (call.ending === null || consumedThrough !== run.suspendedThrough) return;
@@ -141,7 +148,7 @@ export class RunInspector {
     });
   }
 
-  /** Called when a listener on one of the function's abort signals throws. */
+  /** Logs the error of a listener on one of the function's abort signals, which Node would otherwise raise as an uncaught exception. */
   listenerFailed(error: unknown): void {
     this.#warn({ message: "an abort listener threw", error });
   }
@@ -169,7 +176,6 @@ export class RunInspector {
 // Call sites locate the last context call in user code. Capturing a stack costs 2 to 10 us, so it is done only with `verifyDeterminism:
 // "always"`, and the stack is formatted only on demand.
 
-/** A captured stack. */
 interface CallSite {
   /** Formatted by the JavaScript engine when it is read. */
   readonly stack?: string | undefined;
@@ -218,7 +224,7 @@ export function locationsOf(site: CallSite | null): string[] {
   );
 }
 
-/** A user's stack formatter may return a non-string, or throw. */
+/** Returns the stack as text, or "" if the application's `Error.prepareStackTrace` throws or returns something else. */
 function textOf(site: CallSite | null): string {
   try {
     const stack: unknown = site?.stack;

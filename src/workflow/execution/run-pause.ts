@@ -24,7 +24,7 @@ export class RunPause implements ReplaySafePause {
 
   /** True while no step may start: in the pause, and after it until a Cancel that was queued at the Resume has been consumed. */
   stopsSteps = false;
-  /** True after a Resume is consumed and until the paused steps have been started. */
+  /** True from the Resume until the paused steps have been started. The engine checks it after each turn, and then starts them. */
   hasResumed = false;
   readonly #executor: RunExecutor;
 

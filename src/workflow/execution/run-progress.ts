@@ -1,10 +1,11 @@
 /**
- * RunProgress tracks whether one run is evicted, replays or is live on this node, and the seqs at
- * which that changes. It outlives the run's executors. Its methods are the only transitions;
- * docs/internals/ARCHITECTURE.md draws them.
+ * RunProgress tracks whether one run is evicted, replays or is live on this node, and the seqs at which that changes. It outlives the run's
+ * executors. Its methods are the only transitions; docs/internals/ARCHITECTURE.md draws them.
  *
- * Invariants: a run is `catchingUp` or `live` only while this node leads. It has an executor in
- * those two states and in `following`.
+ * Invariants: a run is `catchingUp` or `live` only while this node leads. It has an executor in those two states and in `following`.
+ *
+ * A suspended run has no RunProgress until its next event, a retry or a request hydrates it. The recorded start of an attempt also clears
+ * the suspension: it is neither an event nor a timer, so nothing else would recover the run after a crash.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
@@ -34,21 +35,26 @@ export class RunProgress {
   /** While catching up: the seq that the function must consume before it goes live. */
   #catchUpThrough = -1;
   /**
-   * True if steps of an earlier executor may still end in this term. They must not be dispatched
-   * again, so the run catches up with every new event.
+   * True if tasks from earlier in this term may still commit outcomes. Each new event then extends the catch-up, because it may settle an
+   * operation that would otherwise be dispatched twice.
    */
   #hasEarlierTasks = false;
-  /** Seq of the first event whose log lines the leader has not written; null if unknown. */
+  /** Seq from which the function's log lines are written during the catch-up; those of earlier turns would be repeats. Null if unknown. */
   #logFrom: number | null = null;
   #hydratedThrough = -1;
   #maybeDispatchedThrough: number;
-  /** Seq of the last event after which a leader may have started work. This leader moves it with every turn. */
+  /**
+   * Seq of the last event whose turn any leader may have dispatched. If the run is cut short, later messages have certainly had no effect.
+   */
   dispatchedThrough: number;
   #inheritedThrough: number;
-  /** Machine time at which the hold started, if it has ended since the run last lost its tasks. */
+  /**
+   * Machine time at which the cluster became held, set at its release, for `mayHaveDispatched`. An eviction or an election resets it to
+   * null, because operations from the hold may have been dispatched by then.
+   */
   #heldSince: number | null = null;
   #seenThrough: number;
-  /** Number of graph events that executors have reached. Every replay numbers them the same. */
+  /** Number of graph node events, such as `graphNodeStarted`, reached so far. Replays number them alike, so none is emitted twice. */
   #graphEvents = 0;
 
   /** Without arguments: a run that has just started. */
@@ -64,7 +70,9 @@ export class RunProgress {
     return new RunProgress(executedThrough, Math.min(executedThrough, heldAt(run) ?? run.lastSeq));
   }
 
-  /** A fork that has just started. The events before `firstOwnSeq` are copies. */
+  /**
+   * A fork that has just started. The events before `firstOwnSeq` are copies, so their turns write no log lines and emit no graph events.
+   */
   static forked(firstOwnSeq: number): RunProgress {
     const progress = new RunProgress(-1, firstOwnSeq - 1);
     progress.#logFrom = firstOwnSeq;
@@ -80,25 +88,30 @@ export class RunProgress {
     return this.#state === "evicted" || this.#state === "backlog";
   }
 
-  /** Seq of the last event when the history was last read. */
+  /** Seq of the run's last event at its latest hydration. `replay: "always"` replays again only beyond it, or it would loop forever. */
   get hydratedThrough(): number {
     return this.#hydratedThrough;
   }
 
   /**
-   * An earlier task, on any node, may have existed for the operations that the function creates up
-   * to this seq. It moves when the run loses its tasks: with a new term, or by eviction.
+   * Operations created up to this seq may have had a task before, on any node, so their steps may have run without a record. It moves when
+   * the run loses its tasks: with a new term, or by eviction.
    */
   get maybeDispatchedThrough(): number {
     return this.#maybeDispatchedThrough;
   }
 
-  /** The value of `dispatchedThrough` when this term or the present executor began. */
+  /**
+   * The value of `dispatchedThrough` when this term or the present executor began. Work of the turns up to it may have started without this
+   * executor noticing, so it cannot declare their messages unhandled (unhandled.ts).
+   */
   get inheritedThrough(): number {
     return this.#inheritedThrough;
   }
 
-  /** True if an earlier task may have existed for an operation. None has for one that was called in a hold. */
+  /**
+   * True if an earlier task may have started this operation. False for one called while the cluster was held, when no step starts.
+   */
   mayHaveDispatched({
     calledAfterSeq,
     calledAt,
@@ -110,7 +123,10 @@ export class RunProgress {
     return !isOfHold && calledAfterSeq <= this.#maybeDispatchedThrough;
   }
 
-  /** Seq of the last event that is not new to this node, or that a fork has copied. */
+  /**
+   * Seq of the last event that had been executed before this node loaded the run, or that a fork has copied. Turns up to it emit no graph
+   * events.
+   */
   get seenThrough(): number {
     return this.#seenThrough;
   }
@@ -126,14 +142,16 @@ export class RunProgress {
     return this.#logFrom !== null && consumedThrough >= this.#logFrom;
   }
 
-  /** Counts a graph's event of this number. Returns true if it is new to this node. */
+  /** Notes that the graph has reached its nth node event. Returns true if the event is to be emitted, and false if it is only replayed. */
   countGraphEvent(number: number, consumedThrough: number): boolean {
     if (number <= this.#graphEvents) return false;
     this.#graphEvents = number;
     return consumedThrough > this.#seenThrough;
   }
 
-  /** Returns the progress for a replay of the ended run that emits the remaining graph events. */
+  /**
+   * Returns the progress for one more replay of a graph that ended before this node's function caught up, to emit the missing node events.
+   */
   forLastGraphEvents(): RunProgress {
     const progress = new RunProgress(-1, this.#seenThrough);
     progress.#graphEvents = this.#graphEvents;
@@ -147,7 +165,7 @@ export class RunProgress {
     this.#state = isLeader ? "live" : "following";
   }
 
-  /** An event has arrived for an evicted run. Those that arrived during a pause are new too. */
+  /** An event has arrived for an evicted run. Logging resumes with it, or with earlier events that a pause has kept from the function. */
   woken(run: ActiveRun, { seq }: RunEvent): void {
     const suspendedThrough = this.#state === "backlog" ? null : run.suspendedThrough;
     this.#logFrom ??= Math.min(seq, (suspendedThrough ?? seq) + 1);
@@ -169,7 +187,7 @@ export class RunProgress {
     this.#logFrom ??= lastSeq + 1;
   }
 
-  /** The executor is dropped, and the run's tasks stay. The next one logs from `logFrom`. */
+  /** The executor is dropped for a replay, but the run's tasks continue. The next executor writes log lines from the seq `logFrom` on. */
   becomeDropped(logFrom: number | null): void {
     this.#state = "evicted";
     this.#logFrom = logFrom;
@@ -179,12 +197,16 @@ export class RunProgress {
   /** The executor and the tasks are dropped. The function has consumed through `seq`. */
   becomeEvicted(seq: number): void {
     this.becomeDropped(null);
-    // A paused run may have an interrupted attempt that only its task knew.
+    // A paused run may be evicted with an interrupted attempt that only its task knew of, so the next task must assume that the step has
+    // run.
     this.#maybeDispatchedThrough = seq;
     this.#heldSince = null;
   }
 
-  /** The run waits for a replay. No attempt has started that the replicated state does not know. */
+  /**
+   * The run waits for a replay. Unlike `becomeEvicted`, this leaves `maybeDispatchedThrough` alone, because no unrecorded attempt has
+   * started.
+   */
   becomeBacklog(): void {
     if (!this.isEvicted) this.#logFrom = null;
     this.#inheritedThrough = this.dispatchedThrough;
@@ -206,7 +228,10 @@ export class RunProgress {
     this.#catchUpThrough = run.lastSeq;
   }
 
-  /** The hold of the cluster has ended. A value in flight must not be proposed twice. */
+  /**
+   * The held cluster has been released, and the run's pending operations will be dispatched again. It catches up first: an assignment from
+   * the hold may be committed but not yet consumed, and would be proposed twice.
+   */
   clusterReleased({ lastSeq }: ActiveRun, heldSince: number): void {
     this.#heldSince = heldSince;
     if (this.isEvicted || this.#state === "hydrating") return;
@@ -219,7 +244,8 @@ export class RunProgress {
   appended(run: ActiveRun, { seq, command }: RunEvent): void {
     if (this.#state !== "catchingUp") return;
     if (this.#hasEarlierTasks) this.#catchUpThrough = seq;
-    // A queued fork starts nothing before it has consumed its Admit, and a Cancel that comes with it.
+    // A fork is admitted from its queue. If a cancellation caused that, a Cancel follows the Admit, so catch up with both. Otherwise steps
+    // would start only to be aborted.
     else if (command.type === "Admit") this.#catchUpThrough = run.lastSeq;
   }
 
@@ -228,7 +254,10 @@ export class RunProgress {
     this.#state = "live";
   }
 
-  /** A live fork has another child to adopt, and dispatches nothing until it has. */
+  /**
+   * A live fork has reached a child that its source started. Dispatching stops until the fork has adopted that child, as part of catching
+   * up.
+   */
   becomeCatchingUp(): void {
     if (this.#state === "live") this.#state = "catchingUp";
   }

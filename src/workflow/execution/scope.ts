@@ -1,10 +1,13 @@
 /**
  * A scope is a named part of a run: it numbers its own operations, has its own random numbers, and is cancelled as a whole. The run itself
- * is the root scope.
+ * is the root scope. Each use of a scope's name is an instance, with its own number.
  *
- * Invariants: a cancelled scope stays cancelled, and so does every unshielded scope below it, including later ones. Of an ended scope only
- * the counts are kept (`EndedScopes`), so a run's memory does not grow with its history. Operations that it left pending can still be
- * cancelled, because a scope checks its ancestors.
+ * Scopes also know which keys the function has created (`hasMade`). That tells a harmless late event, such as the timer of a wait that is
+ * already settled, from a divergence. Of an ended scope only its "shape" is stored for this: how many operations it created under each name
+ * (`EndedScopes`). So a run's memory does not grow with its history.
+ *
+ * Invariants: a cancelled scope stays cancelled, and so does every unshielded scope below it, including later ones. Operations that an
+ * ended scope left pending can still be cancelled, because a scope checks its ancestors.
  */
 
 import { hash } from "node:crypto";
@@ -18,27 +21,29 @@ interface NewScopeOptions {
   /** One part of the path, as `item#3` or `signal:paid#0`. */
   readonly segment: string;
   readonly isShielded: boolean;
-  /** It has a timeout. @defaultValue false */
+  /** True if the scope has a timeout, so that its timer may occur in the history. @defaultValue false */
   readonly isTimed?: boolean;
-  /** Makes it an item, which has seen the failures through this seq. @defaultValue it is none */
+  /** Makes the scope an `Item`, with this initial `seenThrough`. @defaultValue it belongs to its parent's item */
   readonly seenThrough?: number;
-  /** @defaultValue that of its parent */
+  /** See `Scope.afterFailure`. @defaultValue that of its parent */
   readonly afterFailure?: AfterFailure | undefined;
 }
 
-/** An item of a map or the call of a handler. Its code catches no errors of the others. */
+/**
+ * An item of `ctx.map`, or one call of a handler. Its code cannot catch the errors of other items, so a fork must not take its steps for
+ * error handling just because they were called after another item failed.
+ */
 interface Item {
-  /** Seq of the last failure that its code can have reacted to. */
+  /** Seq of the last failure that the item's code can have reacted to. Its calls record this for forks (`CallFacts`). */
   seenThrough: number;
   readonly outer: Item | null;
 }
 
-/** A range of scope instance numbers that are counted now and opened one by one. */
+/** The instance numbers of the items of one `ctx.map`. They are reserved at the call, so that keys do not depend on when items start. */
 interface ReservedNumbers {
   readonly base: string;
-  /** The next one to be opened. */
   next: number;
-  /** Exclusive. */
+  /** The first number after the range. */
   readonly end: number;
 }
 
@@ -71,18 +76,18 @@ export class Scope {
   saga: SagaCleanUp | null;
   /** True if a saga's step succeeded after this scope was cancelled. The scope then throws the cancellation, even if its function returns. */
   hasLateResult = false;
-  /** The innermost item that this scope is in. Null in clean-up, which any failure may have caused. */
+  /** The innermost `Item` around this scope, if any. A clean-up scope inherits none, because a failure anywhere may have caused it. */
   readonly item: Item | null;
-  /** The default of its calls. */
+  /** Whether a fork keeps or repeats the calls that this scope made after the run's failure. A step's own option overrides it. */
   afterFailure: AfterFailure | undefined;
   readonly #parent: Scope | null;
   readonly #segment: string;
   readonly #isShielded: boolean;
-  /** Shielded, and opened inside a cancelled scope or a saga that has failed. */
+  /** True for a shielded scope that was opened inside a cancelled scope or a failed saga. It is taken for clean-up, which is waited for. */
   readonly #isCleanUp: boolean;
   readonly #isTimed: boolean;
   readonly #counts = new Map<string, number>();
-  /** Counts at the time of cancellation. Later calls get a number but have no events. */
+  /** Counts at the time of cancellation. Later calls are numbered but rejected at once, so an event with their key is a divergence. */
   #countsBeforeCancel: ReadonlyMap<string, number> | null = null;
   #hasEnded = false;
   /** True once the scope and all its children have ended, and only its shape remains in the parent. */
@@ -90,7 +95,7 @@ export class Scope {
   /** Ended children, by the name in their segments. */
   #ended: Map<string, EndedScopes> | null = null;
   #children: Map<string, Scope> | null = null;
-  /** Reservations that still have unopened instances. */
+  /** The maps in this scope that have items left to start. An event of such an item is a divergence. */
   #reserved: Set<ReservedNumbers> | null = null;
   #variables: Set<string> | null = null;
   #cancelledBy: Error | null = null;
@@ -150,7 +155,10 @@ export class Scope {
     return children.flatMap((child) => (child.#isShielded ? [] : child.handlerCalls()));
   }
 
-  /** Called when a saga's step in this scope succeeds after its cancellation. Marks the outermost cancelled scope of the saga. */
+  /**
+   * Called when a saga's step succeeds although this scope is cancelled. Marks the outermost cancelled scope within the saga, so that it
+   * throws the cancellation, which the successful step would otherwise hide.
+   */
   succeededLate(): void {
     const isInner = this !== this.saga?.scope && !this.#isShielded;
     if (isInner && this.#parent !== null && this.#parent.cancelledBy !== null) {
@@ -158,7 +166,10 @@ export class Scope {
     } else this.hasLateResult = true;
   }
 
-  /** Called when an operation in this scope fails at this seq. */
+  /**
+   * Notes that an operation of this scope has failed at `seq`. The items around it can catch the error, so their later calls may react to
+   * it.
+   */
   failed(seq: number): void {
     for (let { item } = this; item !== null; item = item.outer) item.seenThrough = seq;
   }
@@ -172,7 +183,10 @@ export class Scope {
     return this.#controller.signal;
   }
 
-  /** Returns the scope's random generator, seeded by the hexadecimal run id. A different id creates a new generator. */
+  /**
+   * Returns the scope's random generator, seeded by the hexadecimal run id. The id changes in a fork, which uses that of its source while
+   * it replays copied events, so that it draws the same numbers.
+   */
   randomGenerator(runId: string): RunRandom {
     if (this.#random?.runId !== runId) this.#random = new RunRandom(runId, this.path);
     return this.#random;
@@ -207,7 +221,6 @@ export class Scope {
     return true;
   }
 
-  /** Opens a scope in this one. */
   open(options: NewScopeOptions): Scope {
     const child = new Scope(this, options);
     this.#children ??= new Map();
@@ -224,7 +237,9 @@ export class Scope {
     return reserved;
   }
 
-  /** Returns the maps with items that have not started, of which this scope is in an item. */
+  /**
+   * Returns the enclosing `ctx.map` calls that have items left to start, so that a run's status can show what waits behind a parked step.
+   */
   *mapsAround(): Iterable<ReservedNumbers> {
     if (this.#parent === null) return;
     const own = `scope:${this.#segment.slice(0, this.#segment.lastIndexOf("#"))}`;
@@ -240,7 +255,7 @@ export class Scope {
     return this.open({ segment: scopeSegment(name, number), isShielded: false, seenThrough });
   }
 
-  /** Opens the scope of a handler: the instances of `base` up to `number` count as opened. */
+  /** Opens the scope of a handler call, numbered like its message. Its counter ends in "/", to keep it apart from waits for that signal. */
   openNumbered(base: string, number: number): Scope {
     if (this.#isRemembered) this.#invalidateShape();
     const counted = `${base}/`;
@@ -255,7 +270,7 @@ export class Scope {
     return `${this.path}${base}#${number}`;
   }
 
-  /** Returns a shielded scope that is not registered as a child of this one. */
+  /** Returns a scope for an operation that must be committed even after a cancellation. It is shielded, and nothing has to end it. */
   unbound(): Scope {
     const scope = new Scope(this, { segment: "", isShielded: true });
     scope.#hasEnded = true;
@@ -275,7 +290,7 @@ export class Scope {
     return cancelled;
   }
 
-  /** Aborts the scope's abort signal. */
+  /** Aborts the scope's abort signal. Separate from `cancel`, so that the user's listeners run only after the operations are cancelled. */
   abort(): void {
     this.#controller?.abort(this.cancelledBy);
   }
@@ -330,7 +345,7 @@ export class Scope {
     if (this.#children !== null && this.#children.size > 0) return;
     this.#isRemembered = true;
     parent.#children?.delete(this.#segment);
-    // The parent's shape may be shared with other instances, so it must not change.
+    // The parent has already been reduced to a shape, which other instances may share, so this scope cannot be added to it.
     if (parent.#isRemembered) return;
     const at = this.#segment.lastIndexOf("#");
     parent.#endedOf(this.#segment.slice(0, at)).add(Number(this.#segment.slice(at + 1)), {
@@ -362,29 +377,28 @@ export class Scope {
 
 /** The keys created in an ended scope. It never changes. */
 interface ScopeShape {
-  /** Counts by counter name. */
   readonly counts: ReadonlyMap<string, number>;
   /** Counts at the time of cancellation; later calls have no events. Null if it was not cancelled. */
   readonly countsBeforeCancel: ReadonlyMap<string, number> | null;
-  /** The scope had a timeout. */
+  /** True if the scope had a timeout, so that its timer may occur in the history. */
   readonly isTimed: boolean;
   /** Ended children by name. An instance that was counted but is missing here may still start. */
   readonly ended: ReadonlyMap<string, EndedScopes> | null;
 }
 
-/** The shape of an instance; null if it has not ended. */
+/** The shape of an instance; null if it has not ended. "unknown" if the shape was dropped, in which case any key in it is accepted. */
 type EndedShape = ScopeShape | "unknown" | null;
 
 /** A range of adjacent instances with the same shape. */
 interface ShapeRange {
   from: number;
-  /** Inclusive. */
+  /** The last instance number in the range. */
   to: number;
   readonly shape: ScopeShape;
   readonly size: number;
 }
 
-/** Maximum number of stored names and counts, including those of nested scopes. */
+/** Maximum number of names and counts in one EndedScopes, nested ones included. It bounds the memory of a loop whose rounds differ. */
 const SIZE_MAX = 256;
 
 /**
@@ -395,7 +409,7 @@ const SIZE_MAX = 256;
  * applies: beyond it the lowest numbers are dropped, and their shape is "unknown".
  */
 export class EndedScopes {
-  /** In order of numbers. */
+  /** Sorted by instance number, without overlaps. */
   #ranges: ShapeRange[] = [];
   #unknownBelow = 0;
   #size = 0;
@@ -405,7 +419,7 @@ export class EndedScopes {
     return this.#size;
   }
 
-  /** Records an ended instance. */
+  /** Records the shape of an ended instance, merging it with its neighbours if theirs is the same. */
   add(number: number, shape: ScopeShape): void {
     if (number < this.#unknownBelow) return;
     const at = this.#firstAfter(number);
@@ -427,14 +441,13 @@ export class EndedScopes {
     this.#size -= after.size;
   }
 
-  /** Makes all shapes unknown. Called when an ended instance creates an operation. */
+  /** Makes all shapes unknown. Called when an ended instance creates another operation, which its shared shape cannot reflect. */
   forget(): void {
     this.#ranges = [];
     this.#unknownBelow = Infinity;
     this.#size = 0;
   }
 
-  /** Returns the shape of an instance. */
   shapeOf(number: number): EndedShape {
     if (number < this.#unknownBelow) return "unknown";
     const range = this.#ranges[this.#firstAfter(number) - 1];
@@ -501,7 +514,7 @@ function insideOf({ ended, counts }: ScopeShape, segment: string): EndedShape {
   const found = endedShape(ended, segment);
   if (found !== null) return found;
   const at = segment.lastIndexOf("#");
-  // A handler's instances are counted apart from the waits for its signal.
+  // Handler calls have their own counter, with a trailing slash (see `openNumbered`).
   const isHandler = segment.includes(":");
   const numbered = isHandler ? `${segment.slice(0, at)}/${segment.slice(at)}` : `scope:${segment}`;
   return isCounted(counts, numbered) ? "unknown" : null;
@@ -543,7 +556,6 @@ const BLOCK_BYTES = 32;
  * run id and scope; the seed has 128 bits, so that UUIDs of many runs do not collide.
  */
 export class RunRandom {
-  /** The run id that seeds them. */
   readonly runId: string;
   readonly #seed: string;
   #block: Buffer = Buffer.alloc(0);

@@ -1,13 +1,15 @@
 /**
  * Signals routes a run's signals by name: to the registered handler, to a pending wait, or to a buffer. None is lost; each is consumed
- * once, in log order, and never by a wait that has lost its race. Updates are routed the same way, with their own names, but only to
- * handlers.
+ * once, in log order, and never by a wait that has lost its `Promise.race` (promise-listeners.ts). Updates are routed the same way, with
+ * their own names, but only to handlers.
  *
- * Invariant: a name has a handler or pending waits, not both. Signals are buffered only while it has neither, or no wait that is heard
- * (see promise-listeners.ts), or while an earlier update waits for the verdict of its validator.
+ * An update that was accepted before its handler was registered has not been validated. The leader runs the validator when that update is
+ * next, and commits the result. In this file, "verdict" means that result. Later messages wait for it, to stay in order.
  *
- * Invariant: at most one call of an exclusive handler is in progress. Messages for the others stay
- * buffered, so a continuation carries them over like any message that was not consumed.
+ * Invariant: a name has a handler or pending waits, not both.
+ *
+ * Invariant: of all handlers that are registered as exclusive, at most one call is in progress. Their other messages stay buffered, so a
+ * continuation carries them over like any message that was not consumed.
  */
 
 import { InvalidArgumentError } from "../../errors/index.ts";
@@ -20,30 +22,32 @@ import type { Operation } from "./operation.ts";
 import { hasListener } from "./promise-listeners.ts";
 import { countedAs, type Scope } from "./scope.ts";
 
-/** Position of an event among those that were sent to the run. */
+/** Position of a signal, an update or a Cancel in the history. */
 export interface EventPosition {
   readonly seq: number;
-  /** Seq of the one before it; -1 for the first. */
+  /** Seq of the previous such event; -1 for the first. It lets a continuation name consecutive messages as one range. */
   readonly behind: number;
-  /** Its size in the history. */
+  /** Size of the event in the history, from which `backlog` computes how much a continuation would carry over. */
   readonly bytes?: number | undefined;
-  /** As in a Cancel. */
+  /**
+   * The stored field of a Cancel: events from this seq on were deferred, and reach the function only with it. Unrelated to held clusters.
+   */
   readonly heldFrom?: number | undefined;
 }
 
 /** One signal or update that has been received. */
 export interface ReceivedSignal extends EventPosition {
   readonly name: string;
-  /** Counts the signals of that name in this run, from 0. */
+  /** Index among the run's messages of this name and kind, from 0. It numbers the scope of the handler call. */
   readonly number: number;
-  /** Counts all signals and updates of this run. */
+  /** Index among all messages of the run, by which buffered messages of different names are delivered in order. */
   readonly place: number;
   readonly payload: Uint8Array;
-  /** Identifies the result of an update. */
+  /** Updates only: the id under which the result is stored for the caller. */
   readonly requestId?: Uint8Array | undefined;
-  /** True for an update that no validator has seen. */
+  /** True for an update that was accepted before its handler was registered, and so still needs a verdict. */
   readonly isUnvalidated?: boolean | undefined;
-  /** What the validator of such an update threw. */
+  /** The validator's error, if the verdict was a refusal. The update then fails without a call of the user's handler. */
   readonly refusal?: unknown;
 }
 
@@ -54,7 +58,7 @@ export type MessageKind = "signal" | "update";
 export interface SignalHandler {
   /** The scope that registered it. Each call gets its own scope inside that one. */
   readonly scope: Scope;
-  /** `payload` is encoded. If it throws or rejects, the run fails. */
+  /** Handles one message, whose `payload` is still encoded. If the call throws or rejects, the run fails. */
   readonly handle: (scope: Scope, payload: Uint8Array, received: ReceivedSignal) => unknown;
   readonly isExclusive?: boolean | undefined;
   /** Updates only: throws to refuse the update. */
@@ -65,17 +69,17 @@ export interface SignalHandler {
 
 /** Notified when handlers start and end. */
 export interface SignalsOwner {
-  /** @defaultValue none of the rules */
+  /** The run's replay rules. @defaultValue rules 0 */
   readonly rules?: ReplayRules | undefined;
-  /** True if the handlers of a scope get no more messages, although it has not ended. */
+  /** True if the handlers of a scope get no more messages, because the scope is cancelled and they could not act on them. */
   isCutOff?(scope: Scope): boolean;
   /** True if no further exclusive handler may start, because the run fails or continues as new. */
   defersExclusive?(isOfEndedScope?: boolean): boolean;
-  /** Called when signals that were held back may go to their waits. */
+  /** Called after a verdict, so that the signals that were buffered behind the update go to their waits. */
   verdictConsumed?(): void;
   handlerStarted(): void;
   handlerEnded(): void;
-  /** `scope` is that of the call. */
+  /** Called when a handler throws. `scope` is that of the call, and shows whether the handler was cancelled. */
   handlerFailed(error: unknown, scope: Scope): void;
 }
 
@@ -86,9 +90,12 @@ interface Mailbox {
   buffered: ReceivedSignal[];
   waits: Operation[];
   handler: SignalHandler | null;
-  /** True once a handler has been registered. */
+  /** Stays set after the handler is removed. A run that continues as new concludes from it that the next run will handle this name. */
   hadHandler?: true;
-  /** Set if the mailbox has only the messages that waited when its handler's scope ended. Keeps that scope in its parent until it is empty. */
+  /**
+   * Set in a temporary mailbox for the messages that still waited for an exclusive handler when its scope ended. This empty child scope
+   * keeps the ended scope registered in its parent, so that the remaining handler calls can run in it.
+   */
   readonly keeper?: Scope;
 }
 
@@ -104,13 +111,13 @@ export class Signals {
   #received = 0;
   /** True while an exclusive handler is in progress. */
   isLocked = false;
-  /** True once an exclusive handler has been called. */
+  /** True once an exclusive handler has been called. Under replay rules 2, only such a run names its unhandled messages when it fails. */
   hasLocked = false;
-  /** Seqs of the messages whose handlers were cancelled before they could act; null if there are none. */
+  /** Seqs of the messages whose handlers were cancelled before they could act, and which therefore count as unhandled; null if none. */
   cancelledCalls: number[] | null = null;
-  /** Seq of the exclusive update whose turn has come, while it waits for its validator; otherwise null. */
+  /** Seq of the exclusive update that has left the buffer but waits for its verdict, or null. It is unhandled if the run ends meanwhile. */
   validating: number | null = null;
-  /** True while buffered signals are being passed to waits. */
+  /** True while `takeBuffered` (context/waits.ts) passes buffered signals to waits, so that no second such loop starts. */
   isTaking = false;
   /** The pending validation of an update; null if there is none. Later messages wait for it. */
   verdict: Operation | null = null;
@@ -170,7 +177,7 @@ export class Signals {
     } else if (!this.#deliverToHandler(box, update)) box.buffered.push(copyForBuffer(update));
   }
 
-  /** Passes the oldest buffered update of a name to a handler that is not registered. */
+  /** Passes the oldest buffered update of a name to a one-off handler. This is how an update without a registered handler is refused. */
   passUpdate(name: string, handler: SignalHandler): void {
     const box = this.#box(name, "update");
     const update = box.buffered.shift();
@@ -217,7 +224,7 @@ export class Signals {
     return waits.filter((operation) => !operation.isSettled);
   }
 
-  /** Takes the first buffered signal of a name for a wait that was skipped; undefined if there is none. */
+  /** Takes the oldest buffered signal of a name for a wait that lost a race and is awaited again; undefined if there is none. */
   takeFor(name: string, wait: Operation): ReceivedSignal | undefined {
     const box = this.#boxes.get(name);
     if (box === undefined || wait.isSettled || box.buffered.length === 0) return undefined;
@@ -245,7 +252,7 @@ export class Signals {
     return { wait: nextWait(box) as Operation, signal };
   }
 
-  /** True if the function has a wait for this name that it made in a later turn than `wait`. */
+  /** True if a newer wait for this name, from a later turn, is open too. `wait` has then probably taken a signal that was meant for it. */
   hasLaterWait(name: string, { calledAfterSeq }: Operation): boolean {
     const last = this.#boxes.get(name)?.waits.at(-1);
     return last !== undefined && last.calledAfterSeq > calledAfterSeq && isAwaited(last);
@@ -289,7 +296,10 @@ export class Signals {
     if (box.buffered.length > 0) void this.#deliverBuffered(box, handler);
   }
 
-  /** Removes the handlers of a scope. Their later signals are buffered again. */
+  /**
+   * Removes the handlers of a scope, so later messages are buffered again. From replay rules 3, those that already wait for an exclusive
+   * handler are still handled (see `Mailbox.keeper`).
+   */
   scopeEnded(scope: Scope): void {
     if (this.#handlers === 0) return;
     for (const box of this.#boxes.values()) {
@@ -310,7 +320,7 @@ export class Signals {
     return Array.from(this.#boxes.values(), ({ buffered }) => buffered).flat();
   }
 
-  /** Returns the seqs of the oldest buffered signals that have no handler. */
+  /** Returns the seqs of the oldest buffered signals that have no handler, so that operators can see what the run has ignored. */
   unconsumed(): number[] {
     return [...this.#boxes.values()]
       .filter(({ kind, handler }) => kind === "signal" && handler === null)
@@ -319,7 +329,9 @@ export class Signals {
       .slice(0, UNCONSUMED_MAX);
   }
 
-  /** Returns the size of the messages that wait for an exclusive handler; 0 bytes unless asked. */
+  /**
+   * Returns the number and size of the messages that wait for an exclusive handler. Bytes take a loop, so they are 0 unless `countsBytes`.
+   */
   backlog(countsBytes: boolean): HistorySize {
     const size = { historyLength: 0, historyBytes: 0 };
     for (const { handler, buffered } of this.#boxes.values()) {
@@ -330,7 +342,7 @@ export class Signals {
     return size;
   }
 
-  /** Removes an update that waits for an exclusive handler. */
+  /** Removes an update that waits for an exclusive handler. A fork calls it for an update that has already failed in its source. */
   dropWaiting(requestId: Uint8Array): void {
     for (const { kind, handler, buffered } of this.#boxes.values()) {
       if (kind !== "update" || handler?.isExclusive !== true) continue;
@@ -341,7 +353,7 @@ export class Signals {
     }
   }
 
-  /** Starts the next exclusive handler, if one has been held back and may start. */
+  /** Starts the next exclusive handler call, if a message waits for one and nothing defers it any longer. */
   resumeExclusive(): void {
     if (this.backlog(false).historyLength > 0) this.#deliverInOrder();
   }
@@ -363,7 +375,7 @@ export class Signals {
     );
   }
 
-  /** Removes the handler of a mailbox if its scope is cut off. */
+  /** Returns the handler of a mailbox, or null. A handler whose scope has been cancelled (`isCutOff`) is removed here, on first use. */
   #handlerOf(box: Mailbox): SignalHandler | null {
     if (box.handler !== null && this.#owner.isCutOff?.(box.handler.scope) === true) {
       box.handler = null;
@@ -417,7 +429,7 @@ export class Signals {
     return first;
   }
 
-  /** Returns false if there is no handler. */
+  /** Calls the handler with a message, or buffers the message until those ahead of it are through. Returns false if there is no handler. */
   #deliverToHandler(box: Mailbox, received: ReceivedSignal): boolean {
     const handler = this.#handlerOf(box);
     if (handler === null) return false;
@@ -426,7 +438,7 @@ export class Signals {
       this.#deliverInOrder();
       return true;
     }
-    // Keep the order: a newly registered handler is about to receive the buffered messages.
+    // Do not overtake earlier messages, which a newly registered handler is about to receive, or which wait for a verdict.
     if (box.buffered.length > 0 || this.verdict !== null)
       box.buffered.push(copyForBuffer(received));
     else this.#start(box, handler, received);
@@ -434,7 +446,7 @@ export class Signals {
   }
 
   async #deliverBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
-    // Let the function run to its next await first.
+    // Let the function reach its next await first, so that it has registered its other handlers and initialized what they use.
     await Promise.resolve();
     if (this.#owner.rules?.ordersEarlyMessages === true || handler.isExclusive === true)
       this.#deliverInOrder();
@@ -454,7 +466,9 @@ export class Signals {
     }
   }
 
-  /** Counts as a running handler, so that the run does not end meanwhile. */
+  /**
+   * Waits for the verdict on an update, then resumes delivery. The wait counts as a running handler, so that the run cannot end meanwhile.
+   */
   async #awaitVerdict(box: Mailbox, update: ReceivedSignal, verdict: Operation): Promise<void> {
     invariant(this.verdict === null, "two updates wait for their validators at the same time");
     this.verdict = verdict;
@@ -508,12 +522,12 @@ export class Signals {
   }
 }
 
-/** Names have no control characters, so the keys cannot collide. */
+/** Returns the key of a mailbox. Names have no control characters, so the prefix keeps an update apart from any signal. */
 function keyOf(name: string, kind: MessageKind): string {
   return kind === "signal" ? name : `\u0000${name}`;
 }
 
-/** Copies the bytes of a message, because it may stay buffered for days. */
+/** Copies the bytes of a message. It may stay buffered for days, and a view would keep the whole underlying buffer in memory. */
 function copyForBuffer({ payload, requestId, ...received }: ReceivedSignal): ReceivedSignal {
   const id = requestId === undefined ? undefined : ownCopy(requestId);
   return { ...received, payload: ownCopy(payload), requestId: id };
@@ -524,8 +538,8 @@ function isAwaited({ isSettled, promise }: Operation): boolean {
 }
 
 /**
- * Removes and returns the oldest wait that is heard. Waits that timed out or were cancelled are dropped; those that lost a race keep their
- * position.
+ * Removes and returns the oldest wait that code still listens to. Waits that timed out or were cancelled are dropped. Those that lost a
+ * race keep their position, because they may be awaited again.
  */
 function nextWait(box: Mailbox): Operation | undefined {
   box.waits = box.waits.filter((operation) => !operation.isSettled);

@@ -41,7 +41,7 @@ export function constantOptions(options: StepOptions): StepOptions {
 
 const withoutValues = new WeakSet<StepOptions>();
 
-/** Marks the options of a step whose result an operator cannot give. */
+/** Marks the options of a step that an operator may not complete with a value when it is parked, such as an agent's call of a model. */
 export function withoutValue(options: StepOptions): StepOptions {
   withoutValues.add(options);
   return options;
@@ -49,7 +49,9 @@ export function withoutValue(options: StepOptions): StepOptions {
 
 /** Builds the work of steps, with the defaults of one definition. */
 export class StepOptionsReader {
-  /** The definition's default, which the option of a scope overrides. */
+  /**
+   * The definition's default for whether a fork keeps or repeats steps that were called after the run's failure. A scope can override it.
+   */
   readonly afterFailure: StepOptions["afterFailure"];
   readonly #defaults: StepOptions | undefined;
   /** Cached settings for steps without options, which is most of them. */
@@ -134,7 +136,9 @@ function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   });
 }
 
-/** `own` are the step's options without the defaults. */
+/**
+ * Validates the merged options. `own` has the step's options without the defaults, because some settings depend on where a value came from.
+ */
 function parseSettings(options: StepOptions, field: string, own?: StepOptions): StepSettings {
   const { retry, timeout, totalTimeout, heartbeatTimeout, cancellation } = options;
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
@@ -175,7 +179,7 @@ function checkQueueKey(
 ): string {
   assertWellFormed(queueKey, field);
   if ([queue].flat().length > 0) return queueKey;
-  // With `queue: []`, a step leaves the queue of its defaults, and so their key.
+  // A step that opts out of the default queue with `queue: []` still inherits the default `queueKey`. Ignore that key instead of failing.
   if (own !== undefined && own.queueKey === undefined) return "";
   const expected = "omitted for a step without a queue";
   throw new InvalidArgumentError({ field, expected, found: describeValue(queueKey) });

@@ -24,7 +24,7 @@ const globals = globalThis as {
 /** Maximum size of a stored trace context. */
 const TRACE_BYTES_MAX = 1024;
 
-/** The provider that was seen last, and its tracing; null if the provider cannot be used. */
+/** Caches the connection to the registered provider. `tracing` is null if it cannot be used, so that the warning is not repeated. */
 let current: { readonly provider: object; readonly tracing: Tracing | null } | null = null;
 
 /** Returns null unless the process has registered an SDK. `logger` receives at most one warning about each SDK. */
@@ -54,7 +54,8 @@ export function tracedLogger(logger: Logger, trace: string | undefined): Logger 
   if (trace === undefined) return logger;
   return wrapLogger(logger, (inner, level, fields, message) => {
     const ids = traceFields(inner, trace);
-    // pino's instrumentation adds the same fields, and merges them with those of a line but not with those of a child.
+    // Put the ids among the line's fields where possible. pino's instrumentation adds the same ids and merges them with those fields, but
+    // in a child logger they would appear twice.
     const prototype = Object.getPrototypeOf(Object(fields)) as object | null;
     const isPlain = prototype === null || builtInName(prototype) === "Object";
     if (ids === null) inner[level](fields, message);
@@ -81,7 +82,7 @@ function connect(provider: object, sdkApiVersion: string, logger: Logger): Traci
   }
 }
 
-/** The run that a span is about. */
+/** The facts about a run that become attributes of its spans. */
 export interface TracedRun {
   readonly workflowId: string;
   readonly workflowName: string;
@@ -93,13 +94,13 @@ export interface TracedRun {
 /** Where a run is started. Trace contexts are in their stored form. */
 export interface StartOrigin {
   readonly nodeId: string | undefined;
-  /** Context of the run that starts it. */
+  /** Trace context of the run that makes the start. The new span becomes its child. */
   readonly parent?: string | undefined;
-  /** Context of the run that it continues or repeats. */
+  /** Trace context of an earlier run that the new one continues or repeats. The new span only links to it. */
   readonly link?: string | undefined;
 }
 
-/** One attempt of a step. */
+/** The facts about an attempt from which its span is built. */
 export interface TracedAttempt {
   readonly slot: { readonly run: TracedRun };
   readonly operation: { readonly key: string; readonly name: string };
@@ -174,7 +175,7 @@ export class Tracing {
       call: (fn, argument) =>
         this.#within(started.context, () => {
           const result = fn(argument);
-          // A query builder starts its work in `then`, which must see the span too.
+          // A lazy thenable, such as a query builder, starts its work in `then`. Adopt it here, so that this work is inside the span too.
           return isThenable(result) ? Promise.resolve(result) : result;
         }),
       end: (outcome) => {
@@ -188,7 +189,7 @@ export class Tracing {
     const chosen = this.#guarded(() => {
       const { context, propagation, trace, ROOT_CONTEXT } = this.#api;
       const carrier = Object.fromEntries(headers);
-      // An instrumented `fetch` appends its own context to the one that a client has set.
+      // An instrumented `fetch` appends its own context to the header that the client has set. A list is invalid, so use its last entry.
       const traceparent = carrier["traceparent"]?.split(",").at(-1)?.trim();
       const sent = propagation.extract(ROOT_CONTEXT, { ...carrier, traceparent });
       const traceId = trace.getSpanContext(sent)?.traceId;
@@ -198,7 +199,10 @@ export class Tracing {
     return chosen === undefined ? fn() : this.#within(chosen, fn);
   }
 
-  /** Names the active span if it is in the stored trace, and otherwise the stored span, as OpenTelemetry's instrumentation of pino does. */
+  /**
+   * Returns the trace fields of a log line, named as pino's instrumentation names them. They identify the active span if it belongs to the
+   * run's trace, and otherwise the span of the run's start.
+   */
   logFields(stored: string): object | undefined {
     return this.#guarded(() => {
       const { trace, context } = this.#api;
@@ -227,7 +231,7 @@ export class Tracing {
     { nodeId, link }: StartOrigin,
     parent: Otel.Context,
   ): { readonly span: Otel.Span; readonly trace: string | undefined } | undefined {
-    // These runs serve many callers for a long time, so they belong to no caller's trace.
+    // Runs of built-in workflows serve many callers for a long time, so they belong to no caller's trace.
     const { workflowName } = run;
     if (isBuiltIn(workflowName)) return undefined;
     const { trace, SpanKind, ROOT_CONTEXT } = this.#api;

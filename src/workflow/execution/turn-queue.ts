@@ -21,7 +21,10 @@ export interface TurnTaker {
   drained(): void;
 }
 
-/** Maximum number of turns that have their macrotasks. Those over the budget are scheduled again, which must not cost more in a long queue. */
+/**
+ * Maximum number of turns whose macrotasks are scheduled at once. Those that miss the time budget must be scheduled again, and without a
+ * limit that would cost more the longer the queue is.
+ */
 const SCHEDULED_MAX = 256;
 
 /** Round robin over the runs that have something to consume. */
@@ -38,12 +41,11 @@ export class TurnQueue {
   #isInTurn = false;
   /** Number of turns scheduled and not yet started. */
   #scheduled = 0;
-  /** Number of turns that the next `over` must schedule. */
+  /** Number of turns that exceeded the time budget or `SCHEDULED_MAX`, and that the next `#over` must schedule. */
   #unscheduled = 0;
-  /** Turns left in this event loop iteration: those scheduled before its first turn started. */
+  /** Turns left in this event loop iteration. At 0, the next turn belongs to a new iteration, and so starts a new time budget. */
   #windowLeft = 0;
   #windowStart = 0;
-  /** Start time of the current turn. */
   #startedAt = 0;
   /** Number of turns enqueued since `collect`; null outside of a collection. */
   #collected: number | null = null;
@@ -54,7 +56,7 @@ export class TurnQueue {
     scheduler: Scheduler;
     guard: RunGuard;
     turnBudgetMs: number;
-    /** @defaultValue nothing is counted */
+    /** Receives the duration of each turn, for metrics. @defaultValue nothing is recorded */
     times?: GroupTimes | undefined;
     onError: (error: unknown) => void;
   }) {
@@ -89,7 +91,6 @@ export class TurnQueue {
     });
   }
 
-  /** Schedules one turn. */
   enqueue(taker: TurnTaker): void {
     if (this.#stopped) return;
     this.#waiting.push(taker);
@@ -128,7 +129,10 @@ export class TurnQueue {
     this.#head = 0;
   }
 
-  /** Called at the root, which the scheduler would otherwise enter for each macrotask. */
+  /**
+   * Schedules the macrotasks of `added` more turns. Callers enter the empty async context once, with `atRoot`, so that the scheduler need
+   * not enter it for each macrotask.
+   */
   readonly #schedule = (added: number): void => {
     const wanted = this.#unscheduled + added;
     const count =

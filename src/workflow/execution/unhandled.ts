@@ -1,4 +1,8 @@
-/** Finds the messages that a run's function has received but not handled. machine/unhandled.ts has what follows from that. */
+/**
+ * Finds the messages that a run's function has received but not handled, for the verdict on a run that was cut short. Their senders may
+ * repeat them (machine/unhandled.ts), so a message that may have had an effect must never count as unhandled. If this node cannot tell, the
+ * message is "unknown", and left to an operator.
+ */
 
 import type { RunUnhandled, SeqRange } from "../../model/commands/command.ts";
 import type { ContextHost } from "./context/context-host.ts";
@@ -17,11 +21,11 @@ export type MessageVerdict = Pick<RunUnhandled, "unhandled" | "unknown">;
 export class TakenMessages {
   #newest: { readonly turn: number; readonly seqs: number[] } | null = null;
   readonly #unstarted = new Map<number, readonly number[]>();
-  /** The newest turn of which some work has started. */
+  /** The newest turn of which some work has started. That work may have used the messages of all earlier turns. */
   #startedTurn = -1;
-  /** In a fork: the newest turn with a step that an earlier run may have started. */
+  /** In a fork: the newest turn with a step that an earlier run may have started. Messages up to it are unknown rather than unhandled. */
   forkedTurn = -1;
-  /** Messages whose handlers have thrown a cancellation. */
+  /** Seqs of the messages whose handlers have thrown a cancellation. They stay unhandled even if the work of later turns has started. */
   readonly cancelled: Set<number> = new Set();
 
   taken(seq: number, turn: number): void {
@@ -35,7 +39,7 @@ export class TakenMessages {
       this.#unstarted.set(turn, this.#newest.seqs);
   }
 
-  /** Called when an operation has started or ended. */
+  /** Called when an operation has started or ended. If it acts outside of the run, the messages of its turn count as handled. */
   started({ work, calledAfterSeq: turn }: Operation): void {
     if (!WORK_KINDS[work.type].hasEffect) return;
     this.#unstarted.delete(turn);
@@ -43,8 +47,8 @@ export class TakenMessages {
   }
 
   /**
-   * Returns the messages that have had no effect, unless their work has started unnoticed. Later work, such as the clean-up after a
-   * cancellation, may have used what a message has left in memory. Then only a handler that was cancelled counts.
+   * Returns the messages whose work this executor has not seen start. A message is left out if the work of a later turn has started, which
+   * may have used what the message left in memory, unless its own handler was cancelled.
    */
   *unstarted(): Iterable<{ readonly seq: number; readonly turn: number }> {
     for (const [turn, seqs] of this.#unstarted)
@@ -65,8 +69,8 @@ export function unhandledIn({ continuation, signals }: ContextHost): SeqRange[] 
 }
 
 /**
- * Returns the verdict of a function whose run has ended. No leader has started the work of the turns after `inheritedThrough` without
- * this executor noticing it; for a replay, that is none.
+ * Returns the verdict for a run that has ended. Work of the turns up to `inheritedThrough` may have started without this executor noticing,
+ * so their messages are unknown rather than unhandled. A replay has noticed nothing, and passes Infinity.
  */
 export function verdictOf(
   executor: ContextHost,
@@ -76,7 +80,7 @@ export function verdictOf(
   const unseen = { from: call.isCalled ? consumedThrough + 1 : 0, through: run.historyLength };
   const [unhandled, unknown] = [[...unhandledIn(executor), unseen], [] as SeqRange[]];
   const unknownThrough = Math.max(inheritedThrough, operations.messages?.forkedTurn ?? -1);
-  // The result of a completed run may depend on any message that it got.
+  // The result of a completed run may depend on any message that the function got, so all of those count as handled.
   for (const { seq, turn } of isCompleted ? [] : (operations.messages?.unstarted() ?? []))
     (turn > unknownThrough ? unhandled : unknown).push(rangeOf(seq));
   return { unhandled, unknown };
@@ -87,8 +91,10 @@ function rangeOf(seq: number): SeqRange {
 }
 
 /**
- * Calls a handler. It has had no effect if it throws a cancellation before any further event, or at a Cancel that came together
- * with its call. The promise is only observed, so the order of the run's microtasks stays as it is.
+ * Calls a handler, and notes if it is cancelled before it can have had an effect. That is so if it throws the cancellation before any
+ * further event, or at a Cancel that was delivered together with its message, as after a pause.
+ *
+ * Returns the handler's own promise: a derived one would add a microtask, and could change the order in which histories replay.
  */
 export function callHandler<T>(
   executor: ContextHost,

@@ -50,7 +50,7 @@ function compareFailures(own: Outcome, committed: Outcome): Comparison {
   if (own.type !== "failure" || committed.type !== "failure") return EQUAL;
   for (const field of ["name", "message"] as const) {
     const [here, logged] = [own.failure[field], committed.failure[field]];
-    // Earlier releases recorded some errors without the advice at their end.
+    // Some messages end with advice ("; write ..."), which histories of earlier releases lack. That is not a mismatch.
     if (here === logged || here.startsWith(`${logged}; write `)) continue;
     return { type: "different", path: `.${field}`, difference: "another error" };
   }

@@ -1,20 +1,24 @@
-/** What the engine needs to know about each kind of work. A new kind must answer every question here. */
+/** The properties of each kind of operation, in one table, so that a new kind has to decide on all of them. */
 import type { Command } from "../../model/commands/command.ts";
 import type { OperationWork } from "./operation.ts";
 
-/** The properties of one kind of work. */
 interface WorkKind {
-  /** The events that may settle or update it. Any other with its key blocks the run. */
+  /** The events that may settle or update the operation. Any other event with its key is a divergence, and blocks the run. */
   readonly events: readonly Command["type"][];
-  /** The leader has a task for it. Otherwise the state or the function settles it, so its run can be evicted meanwhile. */
+  /**
+   * True if the leader needs a task for the operation. Otherwise the state or the function settles it, so its run can be evicted meanwhile.
+   */
   readonly hasTask: boolean;
-  /** It acts outside of its run, so a cancellation, a failed saga and the hold of a cluster keep it from starting. */
+  /** True if the operation acts outside of its run, so that a cancellation, a failed saga or a held cluster must keep it from starting. */
   readonly hasEffect: boolean;
-  /** It only waits: it may be in a race with a later wait, and is no clean-up in a scope that runs in the background. */
+  /**
+   * True if the operation only waits. Its listeners are tracked, because it may be in a `Promise.race` with a wait for a signal. Clean-up
+   * does not wait for it in a scope that was shielded before the cancellation, which may be an endless background loop.
+   */
   readonly isWaiting: boolean;
-  /** A run that ends before it has lost something, which is worth a warning. */
+  /** True if work is lost when the run ends while the operation is pending. The leader then logs a warning. */
   readonly isMissed: boolean;
-  /** It belongs to the run and not to the scope that asks: it is never cancelled, and the end of the run waits for it. */
+  /** True for the operations of markers. They belong to the whole run, so no scope cancels them, and the run's end waits for them. */
   readonly isMarker: boolean;
 }
 
@@ -31,7 +35,7 @@ function kind(events: WorkKind["events"], ...flags: Flag[]): WorkKind {
   };
 }
 
-/** By `OperationWork.type`. */
+/** The properties of an operation, by the type of its work. `OperationWork` describes the types. */
 export const WORK_KINDS: Readonly<Record<OperationWork["type"], WorkKind>> = {
   step: kind(["Checkpoint", "StepAttemptFailed"], "hasTask", "hasEffect", "isMissed"),
   // A call that could not be sent has a Checkpoint with a failure.
@@ -39,7 +43,7 @@ export const WORK_KINDS: Readonly<Record<OperationWork["type"], WorkKind>> = {
   assign: kind(["Checkpoint", "UpdateCompleted"], "hasTask", "isMissed"),
   attributes: kind(["AttributesSet"], "hasTask"),
   verdict: kind(["Checkpoint"], "hasTask"),
-  // Only the keys of promises occur in a PromiseSettled.
+  // A durable promise with a timeout is a timer too, which is why a PromiseSettled may settle one.
   timer: kind(["TimerFired", "PromiseSettled"], "hasTask", "isWaiting"),
   wait: kind(["PromiseSettled"], "isWaiting"),
   child: kind(["ChildEnded"]),

@@ -24,11 +24,11 @@ export interface ModelStep {
 /** Support for the agents of one executor. */
 export class AgentSupport {
   readonly #executor: ContextHost;
-  /** By message, the newest of each. */
+  /** The errors that end the run or a scope, by message, because the text is all that the AI SDK passes on. */
   readonly #endings = new Map<string, Error>();
   /** Number of model calls in progress, by stream; Infinity once the warning has been logged. */
   readonly #writers = new Map<string, number>();
-  /** Newest first. */
+  /** The tools that models have called, newest first, which the error of a blocked run names as suspects. */
   #calledTools: readonly string[] = [];
 
   private constructor(executor: ContextHost) {
@@ -42,20 +42,22 @@ export class AgentSupport {
     return support;
   }
 
-  /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;
   }
 
-  /** Returns the options of a step with the workflow's defaults for `semantics` and `retry`, which an agent refines. `inheritedPark` replaces their "park". */
+  /**
+   * Returns a step's options with the workflow's defaults for `semantics` and `retry` filled in, so that an agent can refine them. If
+   * `whenExhausted: "park"` comes from those defaults, it is replaced by `inheritedPark`.
+   */
   withDefaults(options: StepOptions, inheritedPark?: "fail"): StepOptions {
     const { semantics, retry: merged } = this.#executor.steps.withDefaults(options);
-    // It must not pass for the step's own option.
+    // A default "park" must not be copied into the step's own options, where it means more: it would also apply inside handlers.
     const isInherited =
       merged?.whenExhausted === "park" && options.retry?.whenExhausted === undefined;
     const retry = isInherited ? { ...merged, whenExhausted: inheritedPark } : merged;
     if (semantics !== "atMostOnce") return { ...options, retry };
-    // Under earlier rules such a call was refused, so the history has no step for it.
+    // Under earlier replay rules, `ctx.step` refused such a call, so the history has no step for it. Unchanged options replay that refusal.
     return this.rules.guardsAgentTools ? { ...options, semantics } : options;
   }
 
@@ -68,12 +70,14 @@ export class AgentSupport {
     if (count === 2) this.#executor.logger.warn({ stream }, message);
   }
 
-  /** Records the tools that a model has called. */
   noteTools(names: readonly string[]): void {
     this.#calledTools = [...new Set([...names, ...this.#calledTools])].slice(0, NAMED_TOOLS_MAX);
   }
 
-  /** Adds the called tools to the error of a blocked run. Operation keys do not show them: the SDK skips a call that it rejects. */
+  /**
+   * Adds the called tools to the error of a blocked run. The error's operation keys may not name the tool at fault, because the AI SDK
+   * skips a call whose tool is missing or whose input is invalid, and so creates no step for it.
+   */
   static withTools<E extends Error>(executor: ContextHost, error: E, cause: string): E {
     const support = byExecutor.get(executor);
     if (support === undefined || support.#calledTools.length === 0) return error;

@@ -16,18 +16,17 @@ const FIELD = "ctx.setAttributes";
 
 /** The attributes of one run, as its function has set them. */
 export class RunAttributes {
-  /** Bytes by name; null until there is an attribute. */
+  /** Size in bytes of each current attribute, by name, for checking the limits; null until there is an attribute. */
   #sizes: Map<string, number> | null = null;
-  /** Encoded attributes of the start; null if it had none. */
   #initial: Uint8Array | null = null;
   #initialNames: ReadonlySet<string> | null = null;
 
-  /** Encoded attributes of the start, or of the last debounced one. */
+  /** The encoded attributes that the run was started with. If several starts were debounced into this run, those of the last. */
   get initial(): Uint8Array | undefined {
     return this.#initial ?? undefined;
   }
 
-  /** Records the attributes of the start. */
+  /** Counts the attributes of the run's start towards the limits. */
   started({ attributes, searchable = [] }: RunStart): void {
     this.#initial = attributes === undefined ? null : ownCopy(attributes);
     for (const attribute of searchable) this.#note((this.#sizes ??= new Map()), attribute);
@@ -52,7 +51,7 @@ export class RunAttributes {
     this.#sizes = sizes;
   }
 
-  /** Whether the start set this name. If so, the state has to record its removal. */
+  /** True if the run was started with this attribute. Its removal is then stored as a null value, which hides the value in the start. */
   wasSetAtStart(name: string): boolean {
     if (this.#initial === null) return false;
     this.#initialNames ??= new Set(
@@ -67,7 +66,7 @@ export class RunAttributes {
   }
 }
 
-/** `ctx.setAttributes`. */
+/** Implements `ctx.setAttributes`. In a cancelled scope the call is rejected, so its changes do not count towards the limits. */
 export function setAttributes(calls: ScopeOperations, input: AttributeChanges): Promise<void> {
   const { executor, scope } = calls;
   const changes = checkAttributes(FIELD, input);

@@ -1,9 +1,12 @@
 /**
- * GraphSupport gives the interpreter of a graph what the context does not show: this node's settings and listeners, the deferring of steps, and
- * the clean-up of sagas. Under replay rules 2 a graph is a saga whose scope is the whole run.
+ * GraphSupport gives the interpreter of a graph what the context does not show: this cluster node's settings and listeners, the deferring
+ * of steps, and the clean-up of sagas. From replay rules 2, a graph is a saga whose scope is the whole run.
  *
- * Invariants: nothing that is local to this node decides which operations a graph creates. No event is emitted twice in one process,
- * however often the run is replayed, and none for history that this node had before it loaded the run.
+ * A long graph continues as new by itself, so it may span several runs. Children that an earlier one of them started are "inherited". A
+ * `flow` node is a graph node that runs workflow code in a scope, instead of a single step.
+ *
+ * Invariants: nothing that is local to this cluster node decides which operations a graph creates. No event is emitted twice in one
+ * process, however often the run is replayed, and none for history that this node had before it loaded the run.
  */
 
 import type { StepFn, StepOptions } from "../../../api/context.ts";
@@ -46,26 +49,32 @@ export interface GraphUndo extends Omit<UndoHooks, "left"> {
   readonly cause: unknown;
   /** False if no node with a compensation has succeeded or is running. */
   readonly mayCompensate: boolean;
-  /** True if an earlier run may have passed children on. */
+  /** True if the run may have inherited children, which must be cancelled before the compensations run. */
   readonly hasInherited: boolean;
   /** Returns the compensations, oldest first. Called once no node is running. */
   compensations(): Iterable<[name: string, fn: StepFn<void>, options: StepOptions, undoes: string]>;
 }
 
-/** Interval at which the leader checks whether inherited children have ended, in ms. Their ends are not events. */
+/**
+ * Interval at which the leader checks whether inherited children have ended, in ms. It polls, because their ends are not events of this
+ * run.
+ */
 const CHILDREN_CHECK_MS = 250;
 
 /** Support for the interpreter of one executor. */
 export class GraphSupport {
   readonly #executor: GraphHost;
-  /** Null until a node runs that may be retried as a dead letter. */
+  /** The idempotency keys that retries of dead letters reuse. Null until a graph node runs that can become a dead letter. */
   retriedKeys: RetriedKeys | null = null;
-  /** Set while the state may not reflect the graph's dead letters. Followers set it too, because they may become the leader. */
+  /**
+   * Returns the dead letters for the leader to record in the state; null while there is nothing new to record. Followers set it too,
+   * because they may become the leader.
+   */
   readDeadLetters: (() => DeadLettersNote | null) | null = null;
   /** The steps that `defer` keeps from starting. */
   readonly #deferred = new Set<Operation>();
   readonly #calls: ScopeOperations;
-  /** Null under replay rules 0 and 1. */
+  /** Tracks the work in progress that an undo must wait for. Null under replay rules 0 and 1, where a graph is not a saga. */
   readonly #cleanUp: SagaCleanUp | null;
   #count = 0;
 
@@ -74,7 +83,7 @@ export class GraphSupport {
     const { root } = executor.operations;
     this.#calls = new ScopeOperations(executor, root);
     this.#cleanUp = this.rules.waitsForCleanUp ? new SagaCleanUp(executor, root) : null;
-    // The interpreter notices the cancellation that comes with it.
+    // Ignore this rejection: an interruption also cancels the run's scope, and the interpreter reacts to that.
     this.#cleanUp?.interrupted.catch(() => {});
   }
 
@@ -100,7 +109,6 @@ export class GraphSupport {
     return this.#executor.call.historyLimits.historyBytesMax;
   }
 
-  /** The run's replay rules. */
   get rules(): ReplayRules {
     return this.#executor.call.rules;
   }
@@ -134,7 +142,10 @@ export class GraphSupport {
     return this.#calls.create(countedAs("step", name), { name, work }).promise as Promise<T>;
   }
 
-  /** Has the next step or scope of a node use and update `keys`, until the returned function is called. */
+  /**
+   * Makes the next step or scope of this name take its idempotency keys from `keys`, and add new ones, so that a retry of the graph node
+   * can reuse them. The returned function ends that.
+   */
   useKeys(kind: "step" | "scope", name: string, keys: NodeKeys): () => void {
     const { running } = (this.retriedKeys ??= new RetriedKeys());
     const segment = scopeSegment(name, this.#calls.scope.count(countedAs(kind, name), 0));
@@ -143,7 +154,10 @@ export class GraphSupport {
     return () => running.delete(head);
   }
 
-  /** Calls `scope`, which opens that of a `flow` node. A retried node takes over its earlier children, or is refused. */
+  /**
+   * Runs a `flow` node by calling `scope`. A retry takes over the children of earlier executions, or fails if that needs an operator's
+   * `choice` (node-children.ts).
+   */
   flow<T>(
     name: string,
     choice: ChildrenChoice | undefined,
@@ -158,7 +172,10 @@ export class GraphSupport {
     return this.#executor.pause.isInPause;
   }
 
-  /** Has the leader call `check` and record its verdict, once in a run. Rejects with what it throws. Is not cancelled with the run. */
+  /**
+   * Has the leader call `check` and commit the outcome, so that all nodes agree even if their settings differ. Rejects with what `check`
+   * throws, and is not cancelled with the run. Its key is fixed, so a run can call it only once.
+   */
   check(check: () => void): Promise<unknown> {
     const decide = (): Outcome => {
       try {
@@ -175,22 +192,22 @@ export class GraphSupport {
     return this.#executor.create({ key, name, scope, work, calledAt: events.now }).promise;
   }
 
-  /** Index of the last event consumed. */
   get eventIndex(): number {
     return this.#executor.consumedThrough;
   }
 
-  /** Returns the run's pending operations. */
   pending(): Iterable<Operation> {
     return this.#executor.operations.pending();
   }
 
-  /** Has the leader call `read` after this turn, and record its result in the state. The leader passes null when it does so. */
+  /**
+   * Has the leader call `read` after this turn and record the dead letters in the state. The leader then clears the request by passing
+   * null.
+   */
   noteDeadLetters(read: (() => DeadLettersNote | null) | null): void {
     this.readDeadLetters = read;
   }
 
-  /** Key of the operation that was created last. */
   get lastKey(): string {
     return this.#executor.operations.lastKey ?? "";
   }
@@ -210,7 +227,9 @@ export class GraphSupport {
     );
   }
 
-  /** Shows the metadata of the graph's input over that of the run. */
+  /**
+   * Merges the metadata of the graph's input over the run's, for its code to read. Runs that the graph starts inherit only the run's own.
+   */
   showMetadata(metadata: Metadata): void {
     if (Object.keys(metadata).length === 0) return;
     const { own, startsNoHandler = false } = this.#executor.call.metadata ?? {};
@@ -247,23 +266,29 @@ export class GraphSupport {
     }
   }
 
-  /** Called when the graph fails under replay rules 0 and 1, whose undo is no saga. */
+  /**
+   * Reports a graph's failure under replay rules 0 and 1, where `undo` does not. If only a replay throws here, the run is then blocked
+   * instead of undone (open-throws.ts).
+   */
   threw(error: unknown): void {
     this.#executor.call.useThrows().open(error);
   }
 
-  /** Called when the flow of a node has thrown. The graph may go on. */
+  /** Reports an error of a `flow` node that the graph survives, so that the run is blocked if only a replay throws it (open-throws.ts). */
   handled(error: unknown, nodeName: string): void {
     const throws = this.#executor.call.useThrows();
     throws.handled.set(`${escapeName(nodeName)}#`, { error, seq: this.eventIndex });
   }
 
-  /** Called when the graph's function ends. */
+  /** Closes the graph's saga when its function ends, so that the run's clean-up does not try to undo it. */
   close(): void {
     this.#cleanUp?.close();
   }
 
-  /** Cancels the children of earlier runs by their policies, and waits for their clean-up. Only the leader's state knows them. */
+  /**
+   * Cancels inherited children as their policies say, and waits for those with the policy "wait". They are in the state but not in this
+   * run's history, so the wait is an empty step that the leader defers until they have ended.
+   */
   #cancelInherited(): Promise<unknown> {
     const executor = this.#executor;
     const inherited = (...policies: string[]): string[] =>
@@ -289,7 +314,7 @@ export class GraphSupport {
       };
       operation.waitsForGraph = () => {
         if (inherited("wait").length === 0) return false;
-        // The gate may ask many times, and one timer for each would multiply.
+        // The dispatcher may call this many times between two checks. Set only one timer, or the timers would multiply.
         if (!isCheckDue) executor.owner.delay(check, CHILDREN_CHECK_MS);
         isCheckDue = true;
         return true;
@@ -320,7 +345,7 @@ export class GraphSupport {
     operation.work = { ...operation.work, ...role };
     this.#deferred.add(operation);
     operation.waitsForGraph = () => {
-      // A stopped step does not run, and its task records that.
+      // Let a stopped step pass: it will not run, but it needs a task to record its end.
       if (operation.stoppedBy !== null) return false;
       const options = optionsOf();
       if (options === null) return true;
@@ -339,7 +364,10 @@ export class GraphSupport {
     this.#executor.offerAgain(this.#deferred);
   };
 
-  /** Counts an event, and returns true if it is new and has a listener. Must be called for every event. */
+  /**
+   * Returns true if a node event is to be emitted: it is not replayed, and has a listener. Must be called even without listeners, because
+   * replayed events are recognized by their number.
+   */
   countEvent(name: EventName): boolean {
     this.#count += 1;
     const { progress, consumedThrough, settings } = this.#executor;

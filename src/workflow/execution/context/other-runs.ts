@@ -3,6 +3,9 @@
  *
  * Each call is an operation. Its arguments are encoded at the call; the leader builds a command from them, which yields the outcome. A
  * child has a second operation under the same key, from its start to its end.
+ *
+ * When an operator retries a failed graph node, the new execution of that node takes over the children of its earlier executions instead of
+ * starting them again (node-children.ts).
  */
 import { hash } from "node:crypto";
 import {
@@ -86,13 +89,12 @@ const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnC
 
 type SignalledOptions = InnerStartOptions & { signal?: SignalInput | undefined };
 
-/** Arguments of a start. */
 interface StartArguments<Options> {
   /** A name means the highest version that any node has when the run is started. */
   readonly definition: AnyWorkflow | string;
   readonly input: unknown;
   readonly options: Options | undefined;
-  /** @defaultValue not scheduled */
+  /** Set only when a schedule starts the run. */
   readonly scheduled?: ScheduledStart | undefined;
 }
 
@@ -100,13 +102,16 @@ interface StartArguments<Options> {
 export interface ScheduledStart {
   /** Time for which the run is started, in ms since 1970. */
   readonly time: number;
-  /** Identifies the schedule across its continuations, in hexadecimal. Without it the run's id follows from the operation's key. */
+  /**
+   * Identifies the schedule across its continuations, in hexadecimal. The run id is derived from it, so that a start that is repeated after
+   * a restore has the same idempotency keys. Without it, the id is derived from the operation's key.
+   */
   readonly seed: string | undefined;
-  /** Undefined for the highest version. */
+  /** The workflow version to start; undefined for the highest. */
   readonly version: number | undefined;
 }
 
-/** `ctx.startChild`. */
+/** Implements `ctx.startChild`. Resolves once the child has started or, in a retried graph node, has been taken over. */
 export function startChild(
   calls: ScopeOperations,
   { definition: value, input, options, scheduled }: StartArguments<ChildOptions>,
@@ -139,7 +144,8 @@ export function startChild(
   const isNamed = start.workflowId !== undefined;
   const named = start.workflowId === undefined ? undefined : children.claim(base, start.workflowId);
   if (named !== undefined || !children.mayMatch(base, isNamed)) return resume(named);
-  // The leader records the match, because an input may differ in a replay.
+  // Look for an earlier child with the same input. The leader decides and commits the match, because the input's bytes may differ in a
+  // replay, which must choose the same child.
   const decide = (): Outcome => {
     const match = children.withInput(base, inputHash ?? "", isNamed);
     return { type: "value", payload: encodePayload(match, { field, limitBytes: Infinity }) };
@@ -157,7 +163,7 @@ interface AskedChild {
   readonly work: SendWork;
   readonly child: ChildPolicy;
   readonly workflowId: string | undefined;
-  /** These two are set in a graph node that may be retried. */
+  /** In a graph node that may be retried, the record of its children. A retry recognizes this child there by `inputHash`. */
   readonly children: NodeChildren | undefined;
   readonly inputHash: string | undefined;
 }
@@ -218,7 +224,7 @@ function childChoices(
       "abandon",
     ]),
     onCancel: oneOf(`${field}.cancellation`, cancellation, ["wait", "try", "abandon"]),
-    // Only a graph has the run as its saga, and it continues as new without being asked to.
+    // A graph, the only run whose root scope is a saga, continues as new without being asked to, so its children must survive that.
     keepOnContinueAsNew:
       checkFlag(`${field}.keepOnContinueAsNew`, keepOnContinueAsNew) ||
       calls.executor.operations.root.saga !== null,
@@ -254,7 +260,7 @@ function takeOverChild(
   }
   const wait = executor.call.graph?.retriedKeys?.waits.get(earlier);
   invariant(wait !== undefined, `no operation waits for the running child ${workflowId}`);
-  // The wait moves to this scope, whose timeout or saga must cancel the child.
+  // Move the wait from the earlier execution's scope to this one, so that a timeout or a failed saga here cancels the child.
   const { key, name, calledAt, work } = wait;
   executor.operations.take(key);
   const { ended } = awaitChild(calls, { key, name, scope, calledAt }, earlier, work);
@@ -263,7 +269,7 @@ function takeOverChild(
   return new ChildHandle(calls, target, ended);
 }
 
-/** Returns "" for an input that cannot be encoded. */
+/** Hashes a child's input, by which a retried graph node recognizes the child. Returns "" if the input cannot be encoded. */
 function hashOf(encoded: () => Uint8Array): string {
   try {
     return hash("sha256", encoded(), "base64");
@@ -273,7 +279,7 @@ function hashOf(encoded: () => Uint8Array): string {
   }
 }
 
-/** `ctx.startWorkflow`. */
+/** Implements `ctx.startWorkflow`, which starts an independent run: it is neither awaited nor cancelled with this one. */
 export function startOther(
   calls: ScopeOperations,
   { definition, input, options }: StartArguments<SignalledOptions> & { definition: AnyWorkflow },
@@ -306,7 +312,7 @@ export function startOther(
   return operation.promise as Promise<StartedHandle>;
 }
 
-/** `ctx.getRun`. */
+/** Implements `ctx.getRun`. It creates no operation, so a missing run is noticed only by the handle's calls. */
 export function getOther(
   calls: ScopeOperations,
   idOrDefinition: string | AnyWorkflow,
@@ -330,7 +336,8 @@ function awaitChild(
   child: NodeChild,
   work: OperationWork,
 ): { readonly ended: Promise<unknown>; readonly knownAt: SendWork["knownAt"] } {
-  // A fork may start a copied child again, so only its end gives a time.
+  // If a fork has copied the child's start, it may start that child again later, and the present time would rule that new run out (see
+  // `OtherTarget.knownAt`). So the time stays unset until the child has ended.
   let knownAt = work.type === "child" && work.copied === null ? executor.events.now : undefined;
   const waits = executor.call.graph?.retriedKeys?.waits;
   const operation = executor.create({
@@ -345,11 +352,12 @@ function awaitChild(
         knownAt = executor.events.now;
         if (waits?.delete(child) && event.status === "completed") child.end = ownCopy(event.end);
         const { cancelledBy } = scope;
-        // The child was cancelled as requested.
+        // The child ended because this scope was cancelled, so throw that cancellation instead of reporting a failed child.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
         const last = decodeCommand(event.end, { group: 0, index: 0 });
         if (last.type === "RunFail" && last.hasGoneOn === true) {
-          // What the child did after its failure counts as a later call of this function.
+          // The child made further calls after its failure, which may have undone earlier work. Count them as a call of this function, so
+          // that neither our parent nor a retried graph node assumes that this work still stands.
           executor.operations.lastEffectKey = "";
           executor.call.graph?.retriedKeys?.childrenAround(key)?.called(`${key}+`);
         }
@@ -374,7 +382,8 @@ function startWork(
   if (options.workflowId !== undefined) assertWellFormed(options.workflowId, `${field}.workflowId`);
   const { payloadBytesMax: limitBytes } = executor.settings;
   const inherited = executor.call.metadata;
-  // The leader checks their size together with the input.
+  // From replay rules 4, only the leader checks the size of the options, with the input. This node's limit may differ from the leader's,
+  // and throwing here would make the function diverge.
   const ownBytesMax = executor.call.rules.recordsSizeRefusals ? Infinity : limitBytes;
   const choices = startChoices(options, ownBytesMax, inherited?.own);
   const encoded = encodedNow(input, { field: "input", limitBytes });
@@ -404,7 +413,7 @@ function startWork(
       update: undefined,
       ...owner.historyLimits,
       ...ids,
-      // A call to another run waits until all members have rules 1.
+      // Rules 1 are safe even if `knownLevel` is lower, because a call to another run is not proposed until all members support them.
       rules: rulesAt(Math.max(knownLevel, LEVELS.rules1)),
       ...(child === null ? null : { parent: { workflowId, runId, runNumber, key } }),
       ...(scheduled === undefined ? null : { scheduledTime: scheduled.time }),
@@ -414,7 +423,7 @@ function startWork(
     };
   };
   const starts = { workflowId: options.workflowId, definition };
-  // A schedule reports the error and retries by itself.
+  // The leader does not retry the start of a scheduled run, because the schedule reports the error and retries by itself.
   const retries = scheduled === undefined;
   return { work: { type: "send", child, starts, prepare, retries }, encoded };
 }
@@ -451,7 +460,7 @@ function nameOf(definition: AnyWorkflow | string): string {
 }
 
 /**
- * Captures the signal of a start as it is now; undefined if there is none.
+ * Encodes the signal of a start at the call, so that later changes to its payload are not sent. Returns undefined if there is none.
  * @throws {InvalidArgumentError}
  */
 function signalNow(
@@ -479,14 +488,16 @@ function checkDefinition(definition: AnyWorkflow, field: string): DefinitionDeta
 
 // Handles on other runs. Their calls are operations of the scope whose context returned the handle.
 
-/** The run that a handle is for. */
 interface OtherTarget {
-  /** Null if the run was named by its id alone. */
+  /** The workflow that the run must belong to; null if the caller gave only an id, and any workflow will do. */
   readonly definition: AnyWorkflow | null;
   readonly workflowId: string;
-  /** Null for the newest one. */
+  /** Null to address whichever run of the workflow id is the newest when a call is applied. */
   readonly runNumber: number | null;
-  /** Tells that run from a later one with its number. */
+  /**
+   * Returns a machine time at which the run existed. Run numbers restart once all runs of a workflow id are deleted, so this keeps a call
+   * from reaching a later run with the same number.
+   */
   readonly knownAt?: SendWork["knownAt"];
 }
 
@@ -555,15 +566,15 @@ class OtherRunHandle {
   }
 
   /**
-   * Returns the definition of the called run, if the leader has it. Only the leader looks, and the
-   * history records its verdict, so a replay does not depend on the receiver.
+   * Returns the definition of the called run, if the leader has it, to check a signal against its schema. Only the leader calls this, and
+   * the outcome is committed, so a replay does not depend on the receiver.
    */
   #receiver(owner: SendOwner): RegisteredWorkflow | undefined {
     const { registry } = owner;
     const target = this.#ref();
     const run = owner.targetRun(target);
     if (run?.status !== "running" && target.runNumber === null) {
-      // A start that the caller has not awaited is applied before the signal.
+      // The function may have started the receiver without awaiting that. The start is applied before the signal, so use its definition.
       for (const { work } of this.#calls.executor.operations.pending()) {
         if (work.type !== "send" || work.starts?.workflowId !== this.workflowId) continue;
         const { definition } = work.starts;
@@ -620,7 +631,6 @@ class ChildHandle extends OtherRunHandle {
   readonly runNumber: number;
   readonly #ended: Promise<unknown>;
 
-  /** `ended` is settled by the end of the child. */
   constructor(
     calls: ScopeOperations,
     target: OtherTarget & { readonly runNumber: number },
@@ -637,7 +647,10 @@ class ChildHandle extends OtherRunHandle {
   }
 }
 
-/** The child has got its messages from the earlier execution. */
+/**
+ * The handle of a completed child that a retried graph node has taken over. Its calls do nothing: the earlier execution has already made
+ * them, and a signal to an ended run would fail.
+ */
 class CompletedChildHandle extends ChildHandle {
   override signal(): Promise<void> {
     return Promise.resolve();
@@ -648,12 +661,12 @@ class CompletedChildHandle extends ChildHandle {
   }
 }
 
-/** A call from one run to another. */
+/** What a call to another run asked for, from which `checkSent` builds its errors. */
 interface RequestedCall {
   readonly workflowId: string;
-  /** Null for the newest run. */
+  /** Null if the call was addressed to the newest run of the workflow id. */
   readonly runNumber: number | null;
-  /** Null for any workflow. */
+  /** The workflow that the caller expected the run to have; null if it accepts any. */
   readonly workflow: { readonly name: string; readonly version: number } | null;
   /** Name of the call, for error messages. Only "cancel" succeeds on an ended run. */
   readonly call: string;

@@ -1,4 +1,9 @@
-/** Durable promises, which are settled from outside the function: creating them, settling them from a run, and their ids. */
+/**
+ * Durable promises, which are settled from outside the function: creating them, settling them from a run, and their ids.
+ *
+ * An id that has been handed out, as in an approval email, is a "link". A fork can inherit the links of its source, so that they settle the
+ * fork's promises.
+ */
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import { describeValue, optionsObject } from "../../../api/options.ts";
@@ -37,7 +42,7 @@ export interface PromiseOptions {
   readonly schema?: StandardSchemaV1 | undefined;
 }
 
-/** `ctx.promise`. */
+/** Implements `ctx.promise`: creates a wait, and the id with which others settle it. */
 export function makePromise<T>(
   calls: ScopeOperations,
   name: string,
@@ -53,7 +58,8 @@ export function makePromise<T>(
     timeout === undefined ? undefined : { timeout },
   );
   const { operations, run } = calls.executor;
-  // The schema of a promise that timed out or was cancelled stays: its link may settle a fork.
+  // Drop the schema once a caller has settled the promise. After a timeout or a cancellation it is still needed, because the promise's id
+  // may yet settle a fork of this run.
   const forget = (value?: unknown): unknown => {
     operations.promiseSchemas?.delete(key);
     return value;
@@ -70,7 +76,7 @@ export function makePromise<T>(
   return Object.freeze({ id, value: promise as Promise<T> });
 }
 
-/** `ctx.resolvePromise`. */
+/** Implements `ctx.resolvePromise`. The value is encoded at the call, so later changes to it are not sent. */
 export function resolveOther(calls: ScopeOperations, id: string, value: unknown): Promise<void> {
   const field = "ctx.resolvePromise: value";
   const { payloadBytesMax: limitBytes } = calls.executor.settings;
@@ -83,7 +89,7 @@ export function resolveOther(calls: ScopeOperations, id: string, value: unknown)
   });
 }
 
-/** `ctx.rejectPromise`. */
+/** Implements `ctx.rejectPromise`: sends the error to the run that made the promise. */
 export function rejectOther(calls: ScopeOperations, id: string, error: unknown): Promise<void> {
   const outcome: Outcome = { type: "failure", failure: failureOf(error) };
   return settle(calls, id, () => outcome);
@@ -94,7 +100,7 @@ function settle(calls: ScopeOperations, id: string, outcomeOf: () => Outcome): P
   const promise = parsePromiseId(id, "the id of the promise");
   const { workflowId, runNumber, key: promiseKey } = promise;
   const prepare = async ({ run, key, owner }: SendOrigin): Promise<PromiseSettled> => {
-    // The id arrived through the log, so the start of the run that made it is already applied.
+    // A missing run is not just late: the id reached this function through the log, so the start of the run that made it is applied.
     if (!isPromiseRetained(promise, owner.state)) throw new PromiseNotFoundError();
     const { requestId } = sendIds(run.runId, key);
     const settled = { type: "PromiseSettled", workflowId, runNumber, requestId } as const;
@@ -126,13 +132,13 @@ function settle(calls: ScopeOperations, id: string, outcomeOf: () => Outcome): P
 export interface NamedPromise extends RunName {
   readonly key: string;
   readonly token: Uint8Array;
-  /** The run's function must check a value first. Older members refuse such an id. */
+  /** True if a value must be checked against a schema, which only the run's function has. Releases without that check refuse the id. */
   readonly hasSchema: boolean;
 }
 
 const PREFIX = "rwp_";
 const FORM = /^rwp_[\w-]+$/;
-/** Cannot occur in a name or a workflow id. */
+/** Separates the parts of an id. It needs no escaping, because it cannot occur in a name or a workflow id. */
 const SEPARATOR = "\u0000";
 const SCHEMA_MARK = "s";
 
@@ -176,7 +182,7 @@ export function parsePromiseId(id: string, field: string): NamedPromise {
   });
 }
 
-/** True if a stored run has made the promise, or a deleted one whose links settle a fork. */
+/** True if the id's token is genuine, and its run is still stored or has a fork that inherited its links. */
 export function isPromiseRetained(promise: NamedPromise, state: RowSource): boolean {
   const { key, token, hasSchema } = promise;
   const record = readValue(state, runKey(promise), decodeRunRecord);
@@ -184,7 +190,7 @@ export function isPromiseRetained(promise: NamedPromise, state: RowSource): bool
   return runId !== undefined && timingSafeEqual(tokenOf(runId, key, hasSchema), token);
 }
 
-/** Returns the id of a run, if the newest run of its workflow id is a fork that takes its links. */
+/** Returns the run id of a deleted run, to check a token with. It is known only if the newest run is a fork that inherited its links. */
 function linkedRunId({ workflowId, runNumber }: RunName, state: RowSource): Uint8Array | undefined {
   const head = readValue(state, headKey(workflowId), decodeHead);
   const decode = (row: Uint8Array): Command =>

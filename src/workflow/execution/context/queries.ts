@@ -18,7 +18,6 @@ import type { Scope } from "../scope.ts";
 import type { ContextHost } from "./context-host.ts";
 import type { ScopeOperations } from "./scope-operations.ts";
 
-/** The handler for one query name. */
 interface QueryHandler {
   /** The scope that registered it. The handler is removed when the scope ends. */
   readonly scope: Scope;
@@ -29,13 +28,16 @@ interface QueryHandler {
 export interface Question {
   readonly type: "query" | "validation";
   readonly name: string;
-  /** An encoded payload. */
+  /** The encoded argument of the query handler or the validator. */
   readonly input: Uint8Array;
   /** Also follow the run across continue-as-new. @defaultValue false */
   readonly follow?: boolean | undefined;
 }
 
-/** Answer of a run that is about to continue as new, to register its handlers or to call them: ask again. Unambiguous, because no payload is empty. */
+/**
+ * The answer that tells the caller to ask again, because the run is about to continue as new, to register its handlers or to call them. It
+ * cannot be mistaken for a result, because no payload is empty.
+ */
 export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
@@ -47,7 +49,6 @@ export class Queries {
     return Array.from(this.#handlers, ([name]) => name).toSorted();
   }
 
-  /** The handler of a name. */
   get(name: string): QueryHandler | undefined {
     return this.#handlers.get(name);
   }
@@ -76,7 +77,7 @@ export class Queries {
   }
 }
 
-/** `ctx.onQuery`. */
+/** Implements `ctx.onQuery`. The handler stays registered until its scope ends. */
 export function handleQueries(
   { executor, scope }: ScopeOperations,
   name: string,
@@ -100,11 +101,11 @@ export function answerQuery(
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
   const waits = mayWait && !executor.pause.defersEvents;
-  // Only the next run reflects the messages that were sent meanwhile.
+  // A run that continues as new defers messages for the next run, so its own answer would miss messages that were already accepted.
   const isStale =
     executor.call.ending?.type === "RunContinueAsNew" || executor.continuation.isBehind;
   if (waits && follow && isStale) return QUERY_NEXT_RUN;
-  // Later messages wait until the leader has validated an update that arrived before its handler.
+  // While the leader validates an update, later messages stay buffered, and an answer would miss them.
   if (waits && executor.signals.verdict !== null) return QUERY_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
@@ -124,7 +125,10 @@ export function answerQuery(
   }
 }
 
-/** True while the function waits only for the first values of variables. It usually registers its handlers next. */
+/**
+ * True while the function waits only for the initial values of variables. It usually registers its handlers next, so a missing handler is
+ * not an error yet.
+ */
 export function isOpeningVariables(executor: ContextHost): boolean {
   const pending = [...executor.operations.pending()];
   return pending.length > 0 && pending.every(({ key }) => FIRST_VALUE.test(key));
@@ -136,7 +140,7 @@ const FIRST_VALUE = /(?:^|\/)var:[^/]*#0$/;
 export function assertNoPromise(answer: unknown, field: string): unknown {
   if (!types.isPromise(answer)) return answer;
   answer.catch(() => {
-    // The result comes too late to be used.
+    // The error below reports the mistake. A later rejection must not also surface as unhandled.
   });
   const expected = "returned synchronously";
   throw new InvalidArgumentError({ field, expected, found: "a promise" });

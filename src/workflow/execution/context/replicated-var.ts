@@ -6,6 +6,8 @@
  * a returned copy cannot change them.
  *
  * The committed outcome says whether it is an append. So code may change between `update` and `append` under an open run.
+ *
+ * The value consists of "parts": the last whole assignment, and the appends after it.
  */
 import { types } from "node:util";
 import type { ReplicatedVar, StepFn, StepOptions } from "../../../api/context.ts";
@@ -27,7 +29,7 @@ import type { ScopeOperations } from "./scope-operations.ts";
 
 export interface VariableOptions {
   readonly limitBytes: number;
-  /** `grew` is called once, when a growing value has taken this many bytes of the history. */
+  /** Once rewrites of a growing value have taken this many bytes of the history, `grew` is called, once, to warn the user. */
   readonly rewrittenBytesMax: number;
   readonly grew: (valueBytes: number) => void;
   /** Without `readsOwnAssignments`, `value` shows the newest consumed assignment, and a cancellation discards the pending ones. */
@@ -47,12 +49,12 @@ const PLAIN_JSON = 0;
 const GROWS =
   "a variable is stored whole with each assignment and keeps growing, which fills the history; use append() for a list, or a plain let";
 
-/** An assignment, with what reads have decoded of it. */
+/** One assignment or append, with its decoded value cached for reads. */
 interface Part extends Assignment {
-  /** Null for a pending append of plain items, which `copy` has. */
+  /** The encoded value. Null for a pending append of plain data, which is in `copy` and is encoded only on demand. */
   payload: Uint8Array | null;
   decoded?: Decoded | undefined;
-  /** A copy that no reader can have changed. */
+  /** The appended items, in a copy that no reader can have changed, which saves decoding `payload`. */
   copy?: unknown;
 }
 
@@ -66,14 +68,14 @@ interface Decoded {
 export class VariableCell<T> implements ReplicatedVar<T> {
   readonly #name: string;
   readonly #options: VariableOptions;
-  /** The parts of the value according to the consumed events. A leader under load may commit two assignments out of order. */
+  /** The committed parts, in the order of their calls. The order of events may differ: a leader under load can commit a later one first. */
   readonly #consumed: Part[] = [];
   readonly #pending = new Set<Part>();
-  /** The consumed parts with the pending ones; null until they are needed again. */
+  /** Cache of `#parts()`: the committed parts combined with the pending ones. Null when it must be computed again. */
   #assigned: Part[] | null = null;
-  /** Number of assignments made. */
+  /** Counter that numbers the assignments in the order of their calls. */
   #assignments = 0;
-  /** The newest list that was read, if it is frozen completely and nothing has changed since. */
+  /** Cache of `value` for a list of several parts. Null after an assignment, or if an item cannot be frozen and so cannot be shared. */
   #list: unknown[] | null = null;
   #growth: GrowthWatch | null = null;
 
@@ -143,11 +145,12 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const isAppend = call === "append";
     this.#assignments += 1;
     const number = this.#assignments;
-    // A replay and a follower need not encode plain items.
+    // Plain items are only copied here. The leader encodes them when it proposes, so followers and replays save that work.
     const copy = isAppend ? snapshotOf(value, this.#options.limitBytes) : NOT_PLAIN;
     const outcome = copy === NOT_PLAIN ? this.encode(value) : null;
     const anyLimit = this.#options.rules.recordsSizeRefusals ? PAYLOAD_LIMIT_MAX : Infinity;
-    // The leader's limit decides whether the value is too large, and what the function reads until then must not depend on this node's.
+    // Encode again without this node's size limit. The leader's limit decides whether the assignment fails, and until that is committed,
+    // the function must read the same value on every node.
     const own =
       outcome?.type === "failure" && outlivesCancel ? this.encode(value, anyLimit) : outcome;
     let made: Part | null = null;
@@ -174,7 +177,8 @@ export class VariableCell<T> implements ReplicatedVar<T> {
       const encoded = outcome ?? this.encode(copy);
       return encoded.type === "value" ? { ...encoded, isAppend: true } : encoded;
     };
-    // If a later assignment has replaced the list, no reader looks at this one.
+    // The leader proposes the whole list while a member does not understand appends. If a later assignment has already replaced the list,
+    // this value is incomplete, but it is never read.
     const whole = (): Outcome =>
       this.encode(withoutTypes(() => this.#copyOf(this.#through(number))));
     return this.#options.assign({ type: "assign", outcome: items, whole, outlivesCancel }, hooks);
@@ -185,7 +189,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     const { payload, isAppend } = committed;
     if (made !== null) this.#pending.delete(made);
     if (isAppend && made?.isAppend) {
-      // In place, because collecting the parts again would take time for each of them.
+      // Update the part in place, which keeps `#assigned` valid. Rebuilding that for every append would take quadratic time.
       made.payload = ownCopy(payload);
       made.copy = decoded;
       made.decoded = undefined;
@@ -195,7 +199,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     }
     addAssignment(this.#consumed, { number, isAppend: !!isAppend, payload: ownCopy(payload) });
     this.#changed();
-    // A variable that is appended to is stored whole only during an upgrade, and by earlier code.
+    // The warning recommends `append`, so skip it if the code already appends, even if an upgrade or earlier code stored the whole list.
     if (isAppend || made?.isAppend) return;
     this.#growth ??= new GrowthWatch(this.#options.rewrittenBytesMax);
     if (this.#growth.isTooCostly(payload.length)) this.#options.grew(payload.length);
@@ -211,7 +215,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     return (this.#assigned ??= this.#through(Infinity));
   }
 
-  /** Returns the parts of the value without the assignments after this one. */
+  /** Returns the parts of the value as it was after assignment number `last`. */
   #through(last: number): Part[] {
     const parts = this.#consumed.filter(({ number }) => number <= last);
     for (const part of this.#pending) if (part.number <= last) addAssignment(parts, part);
@@ -253,7 +257,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 }
 
-/** `ctx.replicatedVar`. */
+/** Implements `ctx.replicatedVar`. Resolves once the initial value is committed; if that is a function, it runs as a step. */
 export function openVariable<T>(
   calls: ScopeOperations,
   name: string,
@@ -311,14 +315,14 @@ function snapshotOf(items: unknown, limitBytes: number): unknown {
 /** Freezes a decoded value, and adds the objects that can still be changed to `mutable`. */
 function deepFreeze(value: unknown, mutable: object[]): unknown {
   if (typeof value !== "object" || value === null) return value;
-  // Not a comparison with Object.prototype, which is another one in the sandbox of a test runner.
+  // Test the length of the prototype chain, because the sandbox of a test runner has a different Object.prototype.
   const isPlain =
     Array.isArray(value) ||
     Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
   if (!isPlain) mutable.push(value);
   // Object.freeze refuses views that have elements.
   if (ArrayBuffer.isView(value)) return value;
-  // The methods of a registered class may write to its fields.
+  // Instances of registered classes are not frozen, because their methods may write to their fields.
   if (findType(value) !== undefined) return value;
   for (const part of Object.values(value)) deepFreeze(part, mutable);
   return Object.freeze(value);

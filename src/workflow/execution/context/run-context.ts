@@ -62,7 +62,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   readonly #executor: ContextHost;
   readonly #scope: Scope;
   readonly #calls: ScopeOperations;
-  /** The enclosing saga; null if there is none. */
+  /** The innermost saga around this scope, which collects the compensations of its steps; null if there is none. */
   readonly #saga: SagaRun | null;
 
   /** `outer` holds the values inherited from an enclosing context, if there is one. */
@@ -276,17 +276,17 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return this.#executor.call.scheduledTime;
   }
 
-  /** Only the interpreter of graphs calls it, once. */
+  /** Internal: marks the run as a graph, and gives its interpreter access to the engine. Called once per executor. */
   graphHost(): GraphSupport {
     return this.#executor.call.graphStarted();
   }
 
-  /** Only built-in workflows read it. */
+  /** Internal: lets built-in workflows keep their earlier behaviour for runs that an earlier release started. */
   get replayRules(): ReplayRules {
     return this.#executor.call.rules;
   }
 
-  /** Only `durable` of raftwork/ai calls it. */
+  /** Internal: gives `durable` of raftwork/ai access to the engine. */
   agentHost(): AgentSupport {
     return AgentSupport.of(this.#executor);
   }

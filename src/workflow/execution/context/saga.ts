@@ -22,36 +22,34 @@ import { notedForAgents } from "./agent-support.ts";
 import { runScope } from "./scope-and-map.ts";
 import { assertFunction, ScopeOperations } from "./scope-operations.ts";
 
-/** Arguments of one saga step. */
 interface SagaStep<T> {
   readonly name: string;
   readonly fn: StepFn<T>;
   readonly options: SagaStepOptions<T> | undefined;
 }
 
-/** A step that undoes something. */
 interface Compensation {
   readonly name: string;
   readonly work: StepWork;
 }
 
-/** What a graph adds to an undo, which may span several runs. */
+/** Hooks for undoing a graph. A graph may continue as new between two compensations, so its undo can span several runs. */
 export interface UndoHooks {
   /** Errors of the compensations in earlier runs. */
   readonly errors: readonly Error[];
-  /** Called once nothing is in progress. It may add compensations. */
+  /** Called when the saga's work in progress has ended, before the first compensation runs. It may still add compensations. */
   left(): Promise<void>;
   /** Called between two compensations, with the number still to run and the errors so far. It may throw to end the undo. */
   between(remaining: number, errors: readonly Error[]): void;
 }
 
-/** The compensations of one saga. The chain of the sagas around it belongs to its clean-up: SagaCleanUp or EarlierCleanUp. */
+/** The compensations of one saga. The work that must end before they run is tracked apart, by SagaCleanUp or EarlierCleanUp. */
 export class SagaRun {
   readonly #name: string;
   #compensations: Compensation[] = [];
-  /** The saga that took the compensations over when this one completed. */
+  /** The enclosing saga, once this one has completed and passed its compensations to it. Those of late steps go there too. */
   #heir: SagaRun | null = null;
-  /** Null in a run of replay rules 2, whose sagas have a SagaCleanUp. */
+  /** Tracks the work in progress under replay rules 0 and 1. Null under later rules, where the scope's SagaCleanUp does that. */
   readonly #earlier: EarlierCleanUp | null;
 
   constructor(name: string, outer: SagaRun | null, rules: ReplayRules) {
@@ -61,7 +59,7 @@ export class SagaRun {
       : new EarlierCleanUp(outer === null ? null : outer.#earlier);
   }
 
-  /** `ctx.step` in a saga. */
+  /** Runs `ctx.step` in a saga, and records its compensation once it has succeeded. */
   step<T>(calls: ScopeOperations, { name, fn, options }: SagaStep<T>): Promise<T> {
     const { steps } = calls.executor;
     const { compensate, ...stepOptions } = options ?? {};
@@ -84,7 +82,7 @@ export class SagaRun {
     return suppressUnhandled(step);
   }
 
-  /** `saga.addCompensation`. */
+  /** Implements `saga.addCompensation`. A graph also passes `undoes`, which tells a fork what the compensation reverses. */
   add(
     calls: ScopeOperations,
     name: string,
@@ -101,7 +99,7 @@ export class SagaRun {
     calls.scope.saga?.acts();
   }
 
-  /** Runs a saga inside this one. */
+  /** Runs a nested saga. If it completes, this saga takes over its compensations, so that a later failure undoes both. */
   runInner<T>(saga: SagaRun, run: () => Promise<T>): Promise<T> {
     const running = run();
     const completed = running.then((result) => {
@@ -156,7 +154,10 @@ export class SagaRun {
     throw notedForAgents(executor, new SagaFailedError({ sagaName: this.#name, errors, cause }));
   }
 
-  /** Returns the keys that the compensations would have if the saga in this scope were undone, and its pending steps succeeded. */
+  /**
+   * Returns the keys that the compensations would have if the pending steps succeeded and the saga were undone. A run that continues as new
+   * with this saga open records them as owed.
+   */
   compensationKeys({ path, saga }: Scope): string[] {
     const pending = [...(saga?.operations ?? [])].flatMap(({ key, work }) =>
       work.type === "step" && work.inSaga === "undoable" ? (parseOperationKey(key).name ?? []) : [],
@@ -168,14 +169,14 @@ export class SagaRun {
     });
   }
 
-  /** A step may succeed after its saga has completed. The saga around that one then compensates it. */
+  /** Adds a compensation. If its step has succeeded only after this saga completed, the compensation goes to the enclosing saga. */
   #record(compensation: Compensation): void {
     if (this.#heir !== null) this.#heir.#record(compensation);
     else this.#compensations.push(compensation);
   }
 }
 
-/** One `ctx.saga`. */
+/** The arguments of one `ctx.saga` call. */
 export interface SagaCall<T> {
   readonly name: string;
   /** The saga around it; null when there is none. */
@@ -183,7 +184,7 @@ export interface SagaCall<T> {
   readonly run: (scope: Scope, saga: SagaRun) => Promise<T>;
 }
 
-/** Runs a saga as a scope inside that of the calls. */
+/** Runs a saga in a new scope below `calls.scope`, and undoes it if its function throws or the saga is interrupted. */
 export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCall<T>): Promise<T> {
   const { executor } = calls;
   const { rules, isCleaningUp, fork } = executor.call;
@@ -217,7 +218,8 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
       }
       if (scope.saga?.isAbandoned === true && calls.scope.cancelledBy === null) return forever();
       if (fork === null || error !== fork.undoneError) throw error;
-      // The error that ended the old run comes first.
+      // A fork has undone this saga only because its source did. Delay this artificial error until all sagas are undone, so that the error
+      // that ended the source can end the function first.
       return executor.cleanUp
         .undone()
         .then(() => (executor.call.isCleaningUp ? forever() : Promise.reject(error)));
@@ -232,12 +234,12 @@ export function runSaga<T>(calls: ScopeOperations, { name, outer, run }: SagaCal
 /** True if the error of a saga comes too late to change how the function, or the saga around it, ends. */
 function isTooLate({ executor, scope }: ScopeOperations): boolean {
   for (let { saga } = scope; saga !== null; saga = saga.outer) if (saga.isLeft) return true;
-  // A handler that is still running can catch only the errors of its own sagas.
+  // After the function has ended, only a saga inside a running handler has code left that can catch its error.
   const { isCleaningUp, hasEnded } = executor.call;
   return isCleaningUp || (hasEnded && handlersAround(scope) === 0);
 }
 
-/** Never settles. Not `NEVER`, which would keep its listeners in memory. */
+/** Returns a promise that never settles. The shared `NEVER` is never collected, so it would keep its listeners in memory. */
 function forever(): Promise<never> {
   return new Promise(() => {});
 }

@@ -24,19 +24,19 @@ export interface ScopeBounds {
   readonly timeoutMs: number | null;
   /** Cancels the scope when it is aborted. @defaultValue none */
   readonly abortSignal?: AbortSignal | undefined;
-  /** @defaultValue that of the scope around it */
+  /** Whether a fork keeps or repeats the calls that the scope made after the run's failure. @defaultValue that of the outer scope */
   readonly afterFailure?: AfterFailure | undefined;
 }
 
-/** One `ctx.scope`. */
+/** The checked arguments of one `ctx.scope` call, or of a scope that the engine opens. */
 export interface ScopeCall<T> extends ScopeBounds {
   readonly name: string;
   readonly run: (scope: Scope) => Promise<T>;
-  /** True if it runs no code of the workflow. @defaultValue false */
+  /** True for a scope of the engine's own, such as a saga's undo. It is not listed among the workflow's shields. @defaultValue false */
   readonly isInner?: boolean | undefined;
 }
 
-/** One `ctx.map`. */
+/** The checked arguments of one `ctx.map` call. */
 export interface MapCall<Item, T> {
   readonly name: string;
   readonly items: readonly Item[];
@@ -58,7 +58,7 @@ export function scopeBounds(executor: ContextHost, options: ScopeOptions | undef
   };
 }
 
-/** Copies the items of `ctx.map`. @throws {InvalidArgumentError} */
+/** Copies the items of `ctx.map`, because the caller may change the array before all have started. @throws {InvalidArgumentError} */
 export function copyItems<Item>(items: readonly Item[]): readonly Item[] {
   if (Array.isArray(items)) return [...(items as readonly Item[])];
   const found = describeValue(items);
@@ -82,7 +82,7 @@ export function checkConcurrency(
   });
 }
 
-/** Runs a scope inside that of the calls. Settles when its function has. */
+/** Runs `call.run` in a new scope below `calls.scope`. Even after a cancellation, it settles only when that function does. */
 export function runScope<T>(calls: ScopeOperations, call: ScopeCall<T>): Promise<T> {
   const { executor, scope } = calls;
   return executor.state === "dropped" ? NEVER : runInside(executor, scope, call);
@@ -104,7 +104,7 @@ async function runInside<T>(executor: ContextHost, parent: Scope, call: ScopeCal
   const deadline =
     timeoutMs === null ? null : scopeTimer(executor, scope, { parent, name, number, timeoutMs });
   const aborted = (): void => {
-    // An abort outside of the run's turn could not be replayed.
+    // An abort outside of the run's turn, as by `AbortSignal.timeout`, cannot be replayed. `isActing` treats it as a non-durable await.
     if (abortSignal === undefined || !executor.isActing()) return;
     executor.operations.cancel(scope, abortedBy(name, abortSignal));
   };
@@ -156,7 +156,7 @@ function scopeTimer(
   const fired = (): void => {
     const reason = `it did not end within ${timeoutMs} ms`;
     const error = new CancelledError({ what: `Scope ${JSON.stringify(name)}`, reason });
-    // If the run's cancellation had reached the scope first, the timer would not have fired.
+    // The timeout is certainly what cancels the scope: an earlier cancellation would have cancelled this timer too.
     cancelledBy = error;
     scope.failed(executor.consumedThrough);
     executor.operations.cancel(scope, error);
@@ -191,7 +191,8 @@ export function runMap<Item, T>(calls: ScopeOperations, call: MapCall<Item, T>):
     let hasFailed = false;
     const runItem = async (index: number, item: Item): Promise<void> => {
       const scope = parent.openReserved(reserved, name, seenThrough);
-      // An item follows the call of the map, whichever other item has made room for it.
+      // Calls record which call they follow, and a fork compares that with its source. Let each item follow what preceded the map, not the
+      // item that happened to make room for it, which may be a different one in the fork.
       executor.operations.follow(follows);
       try {
         results[index] = await call.run(scope, item, index);

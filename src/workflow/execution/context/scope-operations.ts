@@ -46,7 +46,8 @@ export class ScopeOperations {
     void suppressUnhandled(promise, (error) => {
       if (isInstance(error, SagaFailedError) && !hasListener(promise))
         executor.cleanUp.uncaught(error, scope);
-      // No other log line has an error that the function of a scope threw. `return promise` listens only after a microtask.
+      // Warn of a failure that no code awaits, because nothing else would log it. Wait one microtask first: an async function that does
+      // `return promise` subscribes only then.
       queueMicrotask(() => {
         if (executor.isLive && isUnused(promise))
           executor.logger.warn(caught(error), "a context call failed before it was awaited");
@@ -72,7 +73,11 @@ export function waitWork(
   return { type: "timer", due: { durationMs: timerMs(executor, timeout, `${field}.timeout`) } };
 }
 
-/** Parses the duration of a timer, which may come from a run's input. @throws {InvalidArgumentError} */
+/**
+ * Parses the duration of a timer. Earlier releases refused forms such as "3 days", and a run may have caught that error. So under their
+ * replay rules, a marker decides whether the form is accepted.
+ * @throws {InvalidArgumentError}
+ */
 export function timerMs(executor: ContextHost, duration: Duration, field: string): number {
   const needsMarker = isLongForm(duration) && !executor.call.rules.acceptsLongDurations;
   if (needsMarker && !executor.usePatches().isPatched("raftwork:long-durations"))

@@ -7,21 +7,22 @@ import { derivedUuid } from "../../../util/ids.ts";
 
 /** Ids that belong to one operation of one run. */
 export interface SendIds {
-  /** Deduplicates the call. */
+  /** Lets the state recognize the call if a new leader sends it again. */
   readonly requestId: Uint8Array;
-  /** Id of the run that it starts. */
+  /** Id of the new run, if the call is a start. */
   readonly runId: Uint8Array;
 }
 
-/** The ids of what an operation sends. */
+/** Derives both ids from the calling run's id and the operation's key. */
 export function sendIds(runId: Uint8Array, key: string): SendIds {
   const bytes = hashOf(runId, key);
   return { requestId: bytes.slice(0, ID_BYTES), runId: bytes.slice(ID_BYTES, 2 * ID_BYTES) };
 }
 
 /**
- * The id of a scheduled run, and so its idempotency keys. It follows from the schedule and the workflow id, which names the time: the
- * number of earlier starts may differ after a restore. Only a repetition of a time, which needs new keys, depends on the operation.
+ * Derives the id of a scheduled run, and so its idempotency keys, from the schedule's seed and the workflow id, which names the scheduled
+ * time. The operation's key would not do: it counts earlier starts, whose number may differ after a restore. Only a deliberate repetition
+ * of a time (`startNew`) uses the operation, because it needs new idempotency keys.
  */
 export function scheduledRunId(
   seed: string,

@@ -2,8 +2,9 @@
  * Updates are messages with a result. Their handlers are called like signal handlers. The result is an operation of the run: every node
  * computes it, the leader commits it, and it can be read later.
  *
- * Invariant: a validator never runs in a replay. It runs before the update is in the log or, for an update that was accepted before the
- * function was called, or that is exclusive, on the leader when the update's turn comes; that verdict is in the history.
+ * Invariant: a validator never runs in a replay. Usually it runs before the update is proposed. That is too early if the function has not
+ * been called yet, or if the handler is exclusive, so that its calls run one at a time. The leader then runs the validator when the update
+ * is next, and commits the result, which this file calls the verdict.
  */
 
 import { optionsObject } from "../../../api/options.ts";
@@ -27,7 +28,7 @@ import { assertFunction, checkBoolean } from "./scope-operations.ts";
 /** The validator and handler of an update. */
 export interface UpdateHandling {
   readonly validate: ((input: unknown) => unknown) | undefined;
-  /** Receives the scope of its call. */
+  /** Calls the user's handler with a context for `scope`, which is new for each update. */
   readonly handle: (scope: Scope, input: unknown) => unknown;
   readonly isExclusive: boolean;
 }
@@ -54,7 +55,7 @@ export function checkUpdateHandler(handler: object): void {
   assertFunction(handle, `${field}.handle`);
 }
 
-/** `ctx.onUpdate`. */
+/** Implements `ctx.onUpdate`. The handler stays registered until its scope ends. */
 export function handleUpdates(
   { executor, scope }: ScopeOperations,
   name: string,
@@ -64,7 +65,10 @@ export function handleUpdates(
   executor.signals.handle(name, handlerOf({ executor, scope }, name, handling), "update");
 }
 
-/** Answers the update that came with a run's start with a HandlerNotFoundError, unless the function is about to register a handler. */
+/**
+ * Fails the update that came with a run's start if the function has no handler for it, because its caller would otherwise wait forever. The
+ * function may first await the initial values of its variables.
+ */
 export async function maybeRefuseFirst(
   executor: ContextHost,
   { name, isUnvalidated }: Update,
@@ -119,7 +123,7 @@ function handlerOf(
         const { workflowId } = executor.run;
         throw new UpdateRefusedError({ workflowId, updateName: name, cause: refusal });
       });
-      // The handler awaited something that is not a context call.
+      // Create no result if the executor has stopped, or stops here because the handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
       const kept = fork?.keptAnswer(key);
       return answer(executor, scope, { ...received, outcome: kept ?? outcome }, thrown);
@@ -167,8 +171,8 @@ function callValidator(
 }
 
 /**
- * Calls a handler. Its error goes to the update's caller and does not fail the run, except that a
- * run with a saga that could not be undone must not end as cancelled.
+ * Calls a handler and encodes its outcome. An error goes to the update's caller and does not fail the run. The exception is a failed
+ * compensation in a cancelled run: it fails the run, because the status "cancelled" would hide it.
  */
 async function outcomeOf(
   executor: ContextHost,
@@ -189,7 +193,8 @@ async function outcomeOf(
     const failedSaga = isCancelled ? failedSagaIn(error) : null;
     if (failedSaga !== null) executor.cleanUp.uncaught(failedSaga, scope);
     const failure = failureOf(withContextAdvice(error));
-    // A handler whose result is too large here has had its effect, and the limit may differ between nodes.
+    // Track the throw, so that the run is blocked if the history says that the handler succeeded (open-throws.ts). A result that cannot be
+    // encoded does not count: the handler has had its effect, and size limits may differ between nodes.
     const thrown = hasReturned ? undefined : executor.call.useThrows().open(error);
     return { outcome: { type: "failure", failure }, thrown };
   }
@@ -212,18 +217,23 @@ async function answer(
   });
   try {
     await operation.promise;
-    // The caller was told that the update succeeded, so the run must not go on without its effect.
+    // The handler threw here, but the committed result is a success. Have the run blocked, because it would otherwise continue without an
+    // effect that the caller was told of.
     if (thrown !== undefined && outcome.type === "failure") thrown.answered = operation.key;
   } catch {
-    // The error belongs to the update's caller.
+    // A committed failure is for the update's caller, and must not fail the run.
   }
   if (thrown && thrown.answered === undefined) executor.call.throws?.all.delete(thrown);
 }
 
 /**
- * Runs the validator of an update, if it has one. Returns a payload that says whether it has, "early" if that is not known yet, or QUERY_NEXT_RUN if it must be asked again.
- * With `isChecked`, the input is the output of a schema, and the payload is a pair of that answer
- * and the input. The run must be between two turns.
+ * Runs the validator of an update before it is proposed. The run must be between two turns. Returns QUERY_NEXT_RUN if the caller must ask
+ * again, and otherwise one of these, encoded:
+ * - true: the validator has accepted the update.
+ * - false: there is no validator, or the handler is exclusive and gets a verdict later.
+ * - "early": the function has not been called, so its validator is not known yet.
+ *
+ * With `isChecked`, a schema has produced the input, so the result is a pair of that answer and the input.
  * @throws {UpdateRefusedError} when the validator throws.
  * @throws {HandlerNotFoundError}
  * @throws {RunEndedError}
@@ -248,13 +258,15 @@ export function validateUpdate(
     if (isForNext || isOpeningVariables(executor)) return QUERY_NEXT_RUN;
     throw handlerNotFound(executor, name);
   }
-  // An exclusive update is validated when its turn comes. If none is ahead, a refusal saves the write.
+  // An exclusive update gets its verdict later, after the calls ahead of it. If there are none, validate it here too, so that a refused
+  // update is never written to the log.
   const isExclusive = handler?.isExclusive === true;
   const isBehind = isExclusive && (executor.signals.isLocked || executor.pause.defersEvents);
   const validate = isBehind ? undefined : handler?.validate;
   if (validate !== undefined) {
     try {
-      // The validator cannot see the effect of a deferred update, so it could accept two that conflict.
+      // Refuse the update if a pause has deferred an earlier one. The validator cannot see that one's effect, and could accept two that
+      // conflict.
       const { pause, events } = executor;
       if (pause.defersEvents && events.find(({ command }) => command.type === "Update"))
         throw new Error(BEHIND_UPDATE);

@@ -21,7 +21,9 @@ import {
   waitWork,
 } from "./scope-operations.ts";
 
-/** `ctx.condition`. */
+/**
+ * Implements `ctx.condition`. A predicate that already holds needs no operation, but takes its number, so that later keys stay the same.
+ */
 export function waitForCondition(
   calls: ScopeOperations,
   predicate: () => boolean,
@@ -49,7 +51,10 @@ export function waitForCondition(
   return operation.promise as Promise<boolean>;
 }
 
-/** A duration counts from when a leader sets its timer, which may be after an outage. A schedule waits for a time, so it gets a deadline. */
+/**
+ * Returns the leader's work for a condition. A timeout normally counts from when the leader sets its timer, which an outage can delay. The
+ * built-in schedule workflow must wake at a fixed time, so its timeout becomes a deadline.
+ */
 function conditionWork(
   executor: ContextHost,
   options: { timeout: Duration } | undefined,
@@ -61,7 +66,7 @@ function conditionWork(
   return { type: "timer", due: { deadlineMs: Math.ceil(events.now + work.due.durationMs) } };
 }
 
-/** `ctx.waitForSignal`. */
+/** Implements `ctx.waitForSignal`. Resolves with the signal's payload, or with undefined after the timeout. */
 export function waitForSignal<P>(
   calls: ScopeOperations,
   name: string,
@@ -80,7 +85,8 @@ export function waitForSignal<P>(
     const taken = executor.decode<P>(() => decodePayload(buffered.payload, `signal ${name}`));
     return trackUnder(executor.call.rules, taken);
   }
-  // Pending operations may be in a race with this wait.
+  // Any pending operation may be put in a `Promise.race` with this wait. Track their listeners, to notice when the wait has lost and must
+  // not consume a signal.
   if (!signals.hasOpenWait) {
     for (const { promise } of executor.operations.pending())
       void trackUnder(executor.call.rules, promise);
@@ -90,7 +96,7 @@ export function waitForSignal<P>(
     signals.wait(name, operation);
     executor.continuation.waitStarted();
     if (!isEarly && signals.hasBuffered(name)) void takeBuffered(executor);
-    // If the wait is awaited again, it gets a signal that arrived meanwhile.
+    // A wait that has lost a race is skipped by signals. If it is awaited again, give it one that was buffered meanwhile.
     whenObservedAgain(operation.promise, () => {
       const missed = executor.isActing() ? signals.takeFor(name, operation) : undefined;
       if (missed !== undefined) settleWait(executor, operation, missed);
@@ -99,7 +105,10 @@ export function waitForSignal<P>(
   return operation.promise as Promise<P | undefined>;
 }
 
-/** Passes buffered signals to waits, oldest first and one per turn, because a wait may be in a race that another has won. */
+/**
+ * Passes buffered signals to waits, oldest first. Each gets a turn of its own: settling one wait may decide a `Promise.race`, and the
+ * losing waits must not consume a signal.
+ */
 export async function takeBuffered(executor: ContextHost): Promise<void> {
   const { signals, conditions, operations } = executor;
   if (signals.isTaking) return;
@@ -133,7 +142,6 @@ export function deliverMessage(
   );
 }
 
-/** Settles a wait with its signal. */
 function settleWait(
   executor: ContextHost,
   wait: Operation,
@@ -146,7 +154,7 @@ function settleWait(
     noteTaken(executor, seq);
     wait.resolve(value);
   } catch (error) {
-    // Another version of the code may be able to decode it.
+    // Block the run instead of failing it, because another version of the code may be able to decode the payload.
     executor.block(error);
   }
 }
@@ -170,7 +178,7 @@ interface SignalHandling {
   readonly isExclusive: boolean;
 }
 
-/** `ctx.onSignal`. `handle` receives the scope of its call. */
+/** Implements `ctx.onSignal`. `handle` gets a new scope for each signal, and stays registered until the registering scope ends. */
 export function handleSignals(
   { executor, scope }: ScopeOperations,
   name: string,
@@ -194,7 +202,9 @@ interface Condition {
   readonly predicate: () => boolean;
 }
 
-/** Result of a predicate. A thrown error is the same on every node. */
+/**
+ * Result of a predicate; `open` means false. A throw rejects the condition without an event, because every node computes the same error.
+ */
 export type PredicateAnswer =
   | { readonly type: "holds" }
   | { readonly type: "open" }
@@ -215,7 +225,7 @@ export function evaluatePredicate(predicate: () => boolean): PredicateAnswer {
     const answer: unknown = predicate();
     if (types.isPromise(answer)) {
       answer.catch(() => {
-        // The result comes too late to be used.
+        // The error below reports the mistake. A later rejection must not also surface as unhandled.
       });
       throw new InvalidArgumentError({
         field: "ctx.condition: predicate",
@@ -284,7 +294,9 @@ export class Conditions {
   }
 }
 
-/** Creates a wait that is no operation of the function. */
+/**
+ * Creates a wait for the engine's own use. It has no key, so it neither occurs in the history nor shifts the keys of the function's calls.
+ */
 function engineWait(scope: Scope): Operation {
   return new Operation({ key: "", name: "", scope, work: { type: "wait" }, calledAt: 0 }, 0);
 }
@@ -293,7 +305,7 @@ function isSettled({ operation }: Condition): boolean {
   return operation.isSettled;
 }
 
-/** Resolves or rejects the condition's operation. */
+/** Resolves a condition whose predicate holds, or rejects it with the error that the predicate threw. */
 export function settleEvaluated({ operation, answer }: EvaluatedCondition): void {
   if (answer.type === "holds") operation.resolve(true);
   else operation.reject(answer.error);
