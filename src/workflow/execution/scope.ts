@@ -249,6 +249,7 @@ export class Scope {
 
   /** Opens the next reserved instance. */
   openReserved(reserved: ReservedNumbers, name: string, seenThrough = 0): Scope {
+    invariant(reserved.next < reserved.end, "a map opens more items than it has reserved");
     const number = reserved.next;
     reserved.next += 1;
     if (reserved.next === reserved.end) this.#reserved?.delete(reserved);

@@ -510,7 +510,9 @@ export class Signals {
     }
     this.scopeEnded(scope);
     scope.end();
+    invariant(this.#running > 0, "a handler ends that does not count as running");
     if (isExclusive) {
+      invariant(this.isLocked, "an exclusive handler has lost its lock before its end");
       // This call still counts as running, so that the run cannot end between two handlers.
       if (failure !== null) this.#owner.handlerFailed(failure.error, scope);
       this.isLocked = false;

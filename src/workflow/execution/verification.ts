@@ -69,10 +69,7 @@ export interface Difference {
  */
 export function firstDifference(own: unknown, committed: unknown, path = ""): Difference | null {
   if (Object.is(own, committed)) return null;
-  if (!isObject(own) || !isObject(committed)) {
-    return { path, difference: `${kindOf(own)} here, ${kindOf(committed)} in the log` };
-  }
-  if (kindOf(own) !== kindOf(committed)) {
+  if (!isObject(own) || !isObject(committed) || kindOf(own) !== kindOf(committed)) {
     return { path, difference: `${kindOf(own)} here, ${kindOf(committed)} in the log` };
   }
   if (own instanceof Map && committed instanceof Map) return mapDifference(own, committed, path);
